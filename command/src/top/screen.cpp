@@ -27,15 +27,10 @@ constexpr int key_wait_ms = 100;
 class Reader {
  public:
   Reader(const RunningNode& node, std::string space, std::chrono::milliseconds interval)
-      : node_(node), space_(std::move(space)), interval_(interval), thread_([this] { run(); }) {}
-  ~Reader() {
-    {
-      std::lock_guard guard(mutex_);
-      ends_ = true;
-      ending_.notify_one();
-    }
-    thread_.join();
-  }
+      : node_(node),
+        space_(std::move(space)),
+        interval_(interval),
+        thread_([this](const std::stop_token& stop) { run(stop); }) {}
 
   // What was read so far, if there is something new since the last call.
   std::optional<Readings> news() {
@@ -45,9 +40,9 @@ class Reader {
   }
 
  private:
-  void run() {
+  void run(const std::stop_token& stop) {
     std::optional<node::AdminClient> client;
-    for (;;) {
+    while (!stop.stop_requested()) {
       auto reading = read(client);
       std::unique_lock guard(mutex_);
       if (reading) {
@@ -57,7 +52,7 @@ class Reader {
         client.reset();
       }
       changed_ = true;
-      if (ending_.wait_for(guard, interval_, [&] { return ends_; })) return;
+      ending_.wait_for(guard, stop, interval_, [] { return false; });
     }
   }
   Result<Reading> read(std::optional<node::AdminClient>& client) const {
@@ -73,11 +68,10 @@ class Reader {
   const std::string space_;
   const std::chrono::milliseconds interval_;
   std::mutex mutex_;
-  std::condition_variable ending_;
+  std::condition_variable_any ending_;
   Readings readings_;
   bool changed_ = true;
-  bool ends_ = false;
-  std::thread thread_;
+  std::jthread thread_;
 };
 
 // The terminal, in the state that curses needs.

@@ -21,36 +21,23 @@ Erasing::Erasing(std::string member, std::string directory, Node node)
     : member_(std::move(member)),
       directory_(std::move(directory)),
       node_(std::move(node)),
-      thread_(transport::background_thread([this] { run(); })) {}
-
-Erasing::~Erasing() {
-  {
-    const std::lock_guard guard(mutex_);
-    ends_ = true;
-    wanted_.notify_one();
-  }
-  thread_.join();
-}
+      thread_(transport::background_thread<std::jthread>(
+          [this](const std::stop_token& stop) { run(stop); })) {}
 
 void Erasing::look(const std::string& space, std::shared_ptr<const void> pin) {
   const std::lock_guard guard(mutex_);
   if (changed_.try_emplace(space, std::move(pin)).second) wanted_.notify_one();
 }
 
-bool Erasing::ends() {
-  const std::lock_guard guard(mutex_);
-  return ends_;
-}
-
-void Erasing::run() {
+void Erasing::run(const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
   while (true) {
-    wanted_.wait(lock, [&] { return ends_ || !changed_.empty(); });
-    if (ends_) return;
+    wanted_.wait(lock, stop, [&] { return !changed_.empty(); });
+    if (stop.stop_requested()) return;
     Pinned spaces = std::exchange(changed_, {});
     lock.unlock();
     const Requests requests = new_requests(spaces);
-    const Status outcome = requests.empty() ? Status() : carry_out(requests);
+    const Status outcome = requests.empty() ? Status() : carry_out(requests, stop);
     if (!outcome && outcome.error().code != ErrorCode::closed) {
       node_.log({log_warn, "erasure_waits",
                  "erasure is not complete and will be retried: " + outcome.error().to_string()});
@@ -59,7 +46,7 @@ void Erasing::run() {
     if (!outcome) changed_.merge(spaces);
     spaces.clear();
     const std::chrono::milliseconds pause = outcome ? pause_between_looks : pause_after_failure;
-    wanted_.wait_for(lock, pause, [&] { return ends_; });
+    wanted_.wait_for(lock, stop, pause, [] { return false; });
   }
 }
 
@@ -75,7 +62,7 @@ Erasing::Requests Erasing::new_requests(const Pinned& spaces) {
 
 // Also what this member has said to have done: its history may be another one since, and events
 // that were missing then may come.
-Status Erasing::carry_out(const Requests& requests) {
+Status Erasing::carry_out(const Requests& requests, const std::stop_token& stop) {
   std::set<std::string> open;
   bool all_said = true;
   for (const auto& [space, request] : requests) {
@@ -90,7 +77,7 @@ Status Erasing::carry_out(const Requests& requests) {
     if (auto scrubbed = node_.scrub_storage(open); !scrubbed) return scrubbed;
   }
   if (const auto archive = node_.archive()) {
-    if (auto erased = erase_history(*archive, requests); !erased) return erased;
+    if (auto erased = erase_history(*archive, requests, stop); !erased) return erased;
   }
   for (const auto& [space, request] : requests) erased_[space].insert(request.told.id);
   if (auto clear = check_set_aside(); !clear && !all_said) return clear;
@@ -105,7 +92,8 @@ Status Erasing::carry_out(const Requests& requests) {
   return {};
 }
 
-Status Erasing::erase_history(history::Archive& archive, const Requests& requests) {
+Status Erasing::erase_history(history::Archive& archive, const Requests& requests,
+                              const std::stop_token& stop) {
   for (const auto& [space, request] : requests) {
     if (archive.knows_erasure(space, request.told.id)) continue;
     history::Archive::Erasure erasure = request.erasure;
@@ -115,7 +103,7 @@ Status Erasing::erase_history(history::Archive& archive, const Requests& request
     if (auto begun = archive.begin_erasure(space, erasure); !begun) return begun;
   }
   for (bool more = true; more;) {
-    if (ends()) return make_error(ErrorCode::closed, "the node stops");
+    if (stop.stop_requested()) return make_error(ErrorCode::closed, "the node stops");
     auto erased = archive.erase_some();
     if (!erased) return erased.error();
     more = *erased;

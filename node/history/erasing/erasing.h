@@ -38,7 +38,6 @@ class Erasing {
     std::function<void(const LogEntry&)> log;
   };
   Erasing(std::string member, std::string directory, Node node);
-  ~Erasing();
   Erasing(const Erasing&) = delete;
   Erasing& operator=(const Erasing&) = delete;
 
@@ -50,12 +49,12 @@ class Erasing {
   using Pinned = std::map<std::string, std::shared_ptr<const void>>;
   using Requests = std::vector<std::pair<std::string, ErasureRequest>>;  // by space
 
-  void run();
+  void run(const std::stop_token& stop);
   Requests new_requests(const Pinned& spaces);
-  Status carry_out(const Requests& requests);
-  Status erase_history(history::Archive& archive, const Requests& requests);
+  Status carry_out(const Requests& requests, const std::stop_token& stop);
+  Status erase_history(history::Archive& archive, const Requests& requests,
+                       const std::stop_token& stop);
   Status check_set_aside() const;
-  bool ends();
 
   const std::string member_;
   const std::string directory_;  // empty: nothing is kept
@@ -65,10 +64,9 @@ class Erasing {
   std::map<std::string, std::set<std::string>> seen_to_;  // and said to be
 
   std::mutex mutex_;
-  std::condition_variable wanted_;
+  std::condition_variable_any wanted_;
   Pinned changed_;
-  bool ends_ = false;
-  std::thread thread_;
+  std::jthread thread_;
 };
 
 }  // namespace rejoin::node

@@ -38,16 +38,8 @@ HybridTime wall_time() {
 Upkeep::Upkeep(Archive& archive, Node node)
     : archive_(archive),
       node_(std::move(node)),
-      thread_(transport::background_thread([this] { run(); })) {}
-
-Upkeep::~Upkeep() {
-  {
-    const std::lock_guard guard(mutex_);
-    ends_ = true;
-    wanted_.notify_one();
-  }
-  thread_.join();
-}
+      thread_(transport::background_thread<std::jthread>(
+          [this](const std::stop_token& stop) { run(stop); })) {}
 
 void Upkeep::receive(std::vector<HistoryMessage> messages) {
   const std::lock_guard guard(mutex_);
@@ -71,20 +63,20 @@ void Upkeep::forget(const std::string& space) {
   wanted_.notify_one();
 }
 
-void Upkeep::run() {
+void Upkeep::run(const std::stop_token& stop) {
   Micros due = Micros::max();
   while (true) {
     std::deque<HistoryMessage> messages;
     Requests requests;
     {
       std::unique_lock lock(mutex_);
-      const auto wanted = [&] { return ends_ || !requests_.empty() || !inbox_.empty(); };
+      const auto wanted = [&] { return !requests_.empty() || !inbox_.empty(); };
       if (due == Micros::max()) {
-        wanted_.wait(lock, wanted);
+        wanted_.wait(lock, stop, wanted);
       } else {
-        wanted_.wait_for(lock, due - now(), wanted);
+        wanted_.wait_for(lock, stop, due - now(), wanted);
       }
-      if (ends_) return;
+      if (stop.stop_requested()) return;
       messages.swap(inbox_);
       requests.swap(requests_);
     }

@@ -42,7 +42,6 @@ class Upkeep {
   };
   // The archive must outlive it.
   Upkeep(Archive& archive, Node node);
-  ~Upkeep();
   Upkeep(const Upkeep&) = delete;
   Upkeep& operator=(const Upkeep&) = delete;
 
@@ -71,7 +70,7 @@ class Upkeep {
     std::optional<Micros> retry;  // the pause until a dormant space asks for its holes again
   };
 
-  void run();
+  void run(const std::stop_token& stop);
   void take_requests(Requests requests);
   void answer(const std::string& peer, const transport::WantHistory& want);
   void take(const std::string& peer, const transport::History& history);
@@ -98,11 +97,10 @@ class Upkeep {
   std::map<std::string, DeviceQuestions> device_questions_;
 
   std::mutex mutex_;
-  std::condition_variable wanted_;
+  std::condition_variable_any wanted_;
   std::deque<HistoryMessage> inbox_;
   Requests requests_;
-  bool ends_ = false;
-  std::thread thread_;
+  std::jthread thread_;
 };
 
 }  // namespace rejoin::node::history

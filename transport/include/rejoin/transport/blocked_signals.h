@@ -30,10 +30,10 @@ class BlockedSignals {
 };
 
 // A thread of the library's own.
-template <class Run>
-std::thread background_thread(Run&& run) {
+template <class Thread = std::thread, class Run>
+Thread background_thread(Run&& run) {
   const BlockedSignals blocked;
-  return std::thread(std::forward<Run>(run));
+  return Thread(std::forward<Run>(run));
 }
 
 }  // namespace rejoin::transport
