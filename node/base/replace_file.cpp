@@ -112,6 +112,4 @@ Status sync_directory(const std::string& directory) {
   return file_error("cannot fsync the directory", reason, path);
 }
 
-void sync_folder(const std::string& folder) { (void)sync_directory(folder); }
-
 }  // namespace rejoin::node

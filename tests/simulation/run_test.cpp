@@ -26,7 +26,9 @@ void expect_seeds_pass(const std::string& name, std::uint64_t last) {
   const CampaignResult result = run_campaign(scenario, options);
   EXPECT_EQ(result.runs, last);
   for (const auto& failure : result.failures) {
-    ADD_FAILURE() << failure.failure << "\nagain: " << replay_command(scenario, failure.seed);
+    ADD_FAILURE() << failure.failure << "\nagain: rejoin sim "
+                  << (scenario.source.empty() ? scenario.name : scenario.source) << " --seed "
+                  << failure.seed;
   }
   EXPECT_FALSE(scenario.expects.empty());
   EXPECT_EQ(missed(scenario, result.total), std::vector<std::string>());

@@ -52,8 +52,7 @@ struct ZmqTransport::Impl {
   Status dial(const std::string& peer, const std::string& endpoint);
   void hang_up(const std::string& peer);
 
-  bool send(const std::string& peer, std::uint64_t process, const std::string& bytes,
-            bool both_ways);
+  bool send(const std::string& peer, std::uint64_t process, const std::string& bytes);
   bool send_back(Routes::Connection connection, const std::string& bytes);
   void close_incoming(std::string_view routing_id, int descriptor, std::uint64_t inode);
   // Returns the name of the sender of a message from the ROUTER, or nothing if it is refused.

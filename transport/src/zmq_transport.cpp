@@ -166,7 +166,7 @@ void ZmqTransport::Impl::redial(const std::string& name, Dealer& peer, const Way
 // ---- Messages ----
 
 bool ZmqTransport::Impl::send(const std::string& peer, std::uint64_t process,
-                              const std::string& bytes, bool both_ways) {
+                              const std::string& bytes) {
   // One that is too long would cost the connection: the receiver cuts it.
   const bool fits = bytes.size() <= message_bytes_max;
   const auto found = peers.find(peer);
@@ -178,8 +178,8 @@ bool ZmqTransport::Impl::send(const std::string& peer, std::uint64_t process,
     sent = zmq_send(dealer->socket.handle(), bytes.data(), bytes.size(), ZMQ_DONTWAIT) >= 0;
     check_for_input(dealer->socket.handle());
   }
-  if (fits && route.incoming && (!sent || both_ways)) {
-    sent |= send_back(*route.incoming, bytes);
+  if (fits && route.incoming && !sent) {
+    sent = send_back(*route.incoming, bytes);
     check_for_input(router.socket.handle());
   }
   if (!sent) {
@@ -464,16 +464,12 @@ std::map<std::string, std::string> ZmqTransport::not_found() const {
 }
 
 bool ZmqTransport::send(const std::string& peer, const std::string& bytes) {
-  return impl_->send(peer, any_process, bytes, false);
+  return impl_->send(peer, any_process, bytes);
 }
 
 bool ZmqTransport::send_to_process(const std::string& peer, std::uint64_t process,
                                    const std::string& bytes) {
-  return impl_->send(peer, process, bytes, false);
-}
-
-bool ZmqTransport::send_both_ways(const std::string& peer, const std::string& bytes) {
-  return impl_->send(peer, any_process, bytes, true);
+  return impl_->send(peer, process, bytes);
 }
 
 void ZmqTransport::Impl::wait_for_input(std::chrono::microseconds timeout,

@@ -79,9 +79,4 @@ CampaignResult run_campaign(const Scenario& scenario, const CampaignOptions& opt
   return result;
 }
 
-std::string replay_command(const Scenario& scenario, std::uint64_t seed) {
-  return "rejoin sim " + (scenario.source.empty() ? scenario.name : scenario.source) + " --seed " +
-         std::to_string(seed);
-}
-
 }  // namespace rejoin::simulation

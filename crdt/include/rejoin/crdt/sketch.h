@@ -35,7 +35,6 @@ class SketchEncoder {
   // All symbols up to `count`. O(places of items among the new symbols), by the logarithm of the
   // items where few symbols are asked for at a time; 24 bytes an item are held, 24 a symbol.
   const std::vector<SketchSymbol>& symbols(std::size_t count);
-  std::size_t item_count() const { return items_.size(); }
 
  private:
   friend class SketchDecoder;

@@ -28,7 +28,5 @@ Status move_into_place(const std::string& written, const std::string& path);
 // Makes the names in a directory survive a power loss. Returns `io` or `disk_full` on failure. It
 // is no error if the file system cannot sync directories, or if the user may not read this one.
 Status sync_directory(const std::string& directory);
-// Like sync_directory(), but ignores failures.
-void sync_folder(const std::string& folder);
 
 }  // namespace rejoin::node

@@ -40,7 +40,4 @@ void add_run(CampaignResult& campaign, const RunResult& one);
 // The result does not depend on the number of threads.
 CampaignResult run_campaign(const Scenario& scenario, const CampaignOptions& options);
 
-// "rejoin sim scenarios/x.toml --seed 7": runs this again.
-std::string replay_command(const Scenario& scenario, std::uint64_t seed);
-
 }  // namespace rejoin::simulation

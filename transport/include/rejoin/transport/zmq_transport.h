@@ -138,8 +138,6 @@ class ZmqTransport : public Transport {
   bool send(const std::string& peer, const std::string& bytes) override;
   // As send(), but to one of the processes that use the name (routes.h).
   bool send_to_process(const std::string& peer, std::uint64_t process, const std::string& bytes);
-  // As send(), to whoever was dialled and to whoever dialled in under that name: they may be two.
-  bool send_both_ways(const std::string& peer, const std::string& bytes);
   // A timeout is rounded up to whole milliseconds. One that is not positive only looks.
   std::optional<Incoming> receive(std::chrono::microseconds timeout) override;
   // The same for all messages that are here, up to about `bytes_max`; it also ends a wake-up. `lock`
