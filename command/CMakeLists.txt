@@ -36,9 +36,6 @@ rejoin_compile_options(rejoin_cli)
 if(TARGET PkgConfig::rdkafka)
   target_sources(rejoin_cli PRIVATE src/kafka/publisher.cpp)
   target_link_libraries(rejoin_cli PRIVATE PkgConfig::rdkafka)
-  # Restores the default, which conda's ncursesw.pc overrides. Otherwise librdkafka's references to
-  # libcurl turn our weak ones into link errors.
-  target_link_options(PkgConfig::rdkafka INTERFACE LINKER:--no-allow-shlib-undefined)
   # librdkafka's macros use a GNU extension.
   set_source_files_properties(src/kafka/publisher.cpp PROPERTIES COMPILE_OPTIONS
                               $<$<CXX_COMPILER_ID:Clang>:-Wno-gnu-statement-expression>)

@@ -24,15 +24,12 @@ foreach(program rejoin_static rejoin_sim_static)
   foreach(library node transport crdt)
     target_link_libraries(${program} PRIVATE $<TARGET_FILE:rejoin_${library}>)
   endforeach()
-  # The node refers to libcurl only weakly, which would extract nothing from the archive.
-  if(REJOIN_STATIC_CURL)
-    target_link_libraries(${program} PRIVATE "$<LINK_LIBRARY:WHOLE_ARCHIVE,${REJOIN_STATIC_CURL}>")
-  endif()
+  target_link_libraries(${program} PRIVATE ${REJOIN_STATIC_CURL})
   # libbsd, for ZeroMQ's strlcpy, comes after the C library: it has its own getentropy, among others.
   target_link_libraries(
     ${program} PRIVATE rejoin_unarchived -lcapnp -lkj -lzmq -lsodium -lpgm -lnorm -lprotokit -lsqlite3
                           -lssl -lcrypto -lxxhash -lzstd -lz -lncursesw -ltinfo -lutf8proc
-                          $<$<BOOL:${REJOIN_REDIS_SCRIPTS}>:-llua5.1> -l:libc.a -lbsd)
+                          $<$<BOOL:${REJOIN_REDIS_SCRIPTS}>:-llua5.1> -lresolv -l:libc.a -lbsd)
   target_link_options(${program} PRIVATE -static-pie LINKER:--gc-sections
                       LINKER:--dependency-file=${CMAKE_CURRENT_BINARY_DIR}/${program}.linked.txt)
 
