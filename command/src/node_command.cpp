@@ -25,7 +25,6 @@
 #include "rejoin/node/backup.h"
 #include "rejoin/node/certificate.h"
 #include "rejoin/node/config_sources.h"
-#include "rejoin/node/downgrade.h"
 #include "rejoin/node/key_file.h"
 #include "rejoin/node/node.h"
 #include "service_manager.h"
@@ -200,23 +199,6 @@ int check_config(const node::ConfigSources& config) {
   return exit_done;
 }
 
-int downgrade_node(const node::ConfigSources& config, int format) {
-  const auto options = options_from(config);
-  if (!options) return fail(options.error());
-  const std::string& directory = options->directory;
-  struct stat store {};
-  if (::stat((directory + "/rejoin.db").c_str(), &store) == 0 && store.st_uid != ::geteuid()) {
-    return fail("the store in " + directory +
-                " belongs to another user, who could not read it after the downgrade; run this "
-                "command as that user");
-  }
-  if (auto done = node::downgrade_store_to(directory, format); !done) return fail(done.error());
-  const char* const release = format == 2 ? "0.1.0" : format == 3 ? "0.1.1" : "0.2.0";
-  std::cout << "rejoin: the store in " << directory << " now has format " << format
-            << ", which release " << release << " can read" << std::endl;
-  return exit_done;
-}
-
 }  // namespace
 
 void add_node_command(CLI::App& app, int& exit_code) {
@@ -225,16 +207,6 @@ void add_node_command(CLI::App& app, int& exit_code) {
   config->add_options(*command);
   auto check = std::make_shared<bool>(false);
   command->add_flag("--check", *check, "Validate and print the effective configuration, and exit");
-  auto downgrade = std::make_shared<bool>(false);
-  command
-      ->add_flag("--downgrade", *downgrade,
-                 "Convert a stopped node's store for an earlier release and exit")
-      ->excludes("--check");
-  auto format = std::make_shared<int>(2);
-  command->add_option("--store-format", *format, "Downgrade to this format: 2 (default), 3 or 5")
-      ->check(CLI::IsMember({2, 3, 5}).description(""))
-      ->type_name("N")
-      ->needs("--downgrade");
   auto lock_file = std::make_shared<std::string>();
   command
       ->add_option("--while-locked", *lock_file,
@@ -268,11 +240,9 @@ void add_node_command(CLI::App& app, int& exit_code) {
       "  rejoin status --config examples/node.toml\n\n"
       "Exit codes: 0 clean shutdown or valid config, 1 invalid config, failure to start or\n"
       "failure to flush the last commits, 2 usage error.");
-  command->callback([config, check, downgrade, format, lock_file, &exit_code] {
+  command->callback([config, check, lock_file, &exit_code] {
     const node::ConfigSources sources = config->sources();
-    exit_code = *check       ? check_config(sources)
-                : *downgrade ? downgrade_node(sources, *format)
-                             : run_node(sources, *lock_file);
+    exit_code = *check ? check_config(sources) : run_node(sources, *lock_file);
   });
 }
 

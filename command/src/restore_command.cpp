@@ -31,7 +31,6 @@ struct RestoreOptions {
   std::string file;
   std::string at;
   bool only_check = false;
-  bool peers_are_gone = false;
   EncryptionFlags encryption;
 };
 
@@ -39,14 +38,6 @@ std::string described(const node::Backup& backup) {
   return "backup of " + backup.node + " in cluster " + backup.cluster + ", " +
          node::time_text(backup.time_millis) + ", " + std::to_string(backup.space_count()) +
          (backup.space_count() == 1 ? " space, " : " spaces, ") + size_text(backup.bytes);
-}
-
-Status warn_if_old(const node::Backup& backup, const node::NodeOptions& options) {
-  if (node::is_too_old_to_rejoin(backup, options)) {
-    std::cout << "This backup is older than forget_after_ms. Upgrade any peer that runs 0.2.0\n"
-                 "before you start this node.\n";
-  }
-  return {};
 }
 
 void print_spaces(const node::Restored& restored) {
@@ -91,9 +82,6 @@ int restore_url(const RestoreOptions& options, const node::BackupConfig& access,
     if (!stored) return fail(stored.error());
     std::cout << "intact: " << described(stored->backup) << ", at " << stored->url << std::endl;
     return exit_done;
-  }
-  if (config && !options.peers_are_gone) {
-    request.accept = [&](const node::Backup& backup) { return warn_if_old(backup, *config); };
   }
   const auto result = [&] {
     ProgressLine line("restoring");
@@ -164,17 +152,14 @@ int run_restore(const RestoreOptions& options) {
     return exit_done;
   }
 
-  const auto accept = [&](const node::Backup& backup) {
-    return config && !options.peers_are_gone ? warn_if_old(backup, *config) : Status();
-  };
   const auto restored = [&] {
     ProgressLine line("restoring");
     const auto progress = [&](std::uint64_t done, std::uint64_t total) {
       line.show(done, total);
       return Status();
     };
-    return node::restore_backup(descriptor, name, directory, config ? config->name : "", accept,
-                                progress, key);
+    return node::restore_backup(descriptor, name, directory, config ? config->name : "", progress,
+                                key);
   }();
   if (!restored) return fail(restored.error());
   print_spaces(*restored);
@@ -202,8 +187,6 @@ void add_restore_command(CLI::App& app, int& exit_code) {
       ->type_name("TIME");
   command->add_flag("--check", options->only_check,
                     "Try the restore in $TMPDIR or /var/tmp, and discard the result");
-  command->add_flag("--peers-are-gone", options->peers_are_gone,
-                    "Omit the warning that a backup is older than forget_after_ms");
   options->encryption.add_options(*command);
   command->footer(
       "The data directory must not contain a store. It is not modified until the whole backup has\n"

@@ -112,8 +112,6 @@ class CopiedFile {
 }  // namespace
 
 void backup::describe_space(const std::string& name, Backup& about) {
-  about.is_of_hub |= name == devices_space;
-  about.can_rebase = (about.can_rebase || name == local_space) && !about.is_of_hub;
   if (is_system_space(name) || is_auxiliary_name(name)) return;
   if (about.spaces.size() < listed_spaces_max) {
     about.spaces.push_back(name);
@@ -183,7 +181,6 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
   }
   about.spaces.clear();
   about.unlisted_spaces = 0;
-  about.can_rebase = false;
   NamesVisitor names(about);
   Status sound = backup::scan_held_store(directory, files, names);
   const std::string history = history::archive_path(directory);
@@ -200,7 +197,7 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
   const nlohmann::json head{{"node", about.node},       {"cluster", about.cluster},
                             {"version", about.version}, {"time_ms", about.time_millis},
                             {"spaces", about.spaces},   {"unlisted_spaces", about.unlisted_spaces},
-                            {"bytes", about.bytes},     {"can_rebase", about.can_rebase}};
+                            {"bytes", about.bytes}};
   if (done) done = blocks.write(BlockKind::head, head.dump());
   std::uint64_t sum = 0;
   const auto count = [&](std::uint64_t bytes) { return progress(sum += bytes, about.bytes); };

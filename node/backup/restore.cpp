@@ -87,8 +87,6 @@ Result<Backup> read_head(BlockReader& blocks) {
                   head->at("time_ms").get<std::uint64_t>(),
                   head->at("spaces").get<std::vector<std::string>>(),
                   head->at("bytes").get<std::uint64_t>(),
-                  head->value("can_rebase", false),
-                  0,
                   head->value("unlisted_spaces", std::uint64_t{0})};
   } catch (const json::exception&) {
     return blocks.damaged("its header is incomplete");
@@ -129,11 +127,9 @@ Status read_file(BlockReader& blocks, const Block& head, const Receiver& receive
 }
 
 Result<Backup> read_backup(BlockReader& blocks, const Receiver& receiver,
-                           const std::function<Status(const Backup&)>& accept,
                            const BackupProgress& progress) {
   auto about = read_head(blocks);
   if (!about) return about;
-  if (auto accepted = accept(*about); !accepted) return accepted.error();
   std::uint64_t read = 0;
   const auto count = [&](std::uint64_t bytes) { return progress(read += bytes, about->bytes); };
   while (true) {
@@ -331,7 +327,6 @@ Status move_in(const std::string& folder, const std::string& directory) {
 
 Result<Restored> restore_file(int descriptor, const std::string& name,
                               const backup::Destination& destination, const std::string& node,
-                              const std::function<Status(const Backup&)>& accept,
                               const BackupProgress& progress, const EncryptionConfig& key) {
   BlockReader blocks(descriptor, name);
   REJOIN_TRY(begin_backup(blocks, name, key));
@@ -342,7 +337,7 @@ Result<Restored> restore_file(int descriptor, const std::string& name,
                       name);
   }
   const auto fill = [&](const std::string&, const Receiver& files) {
-    return read_backup(blocks, files, accept, progress);
+    return read_backup(blocks, files, progress);
   };
   return backup::restore_store(name, destination, node, fill, blocks.key());
 }
@@ -414,31 +409,16 @@ void abandon_restore(const std::string& directory) {
 
 Result<Backup> check_backup(int descriptor, const std::string& name, const BackupProgress& progress,
                             const EncryptionConfig& key) {
-  const auto accept = [](const Backup&) { return Status(); };
   REJOIN_TRY_ASSIGN(Restored restored,
-                    restore_file(descriptor, name, std::nullopt, "", accept, progress, key));
+                    restore_file(descriptor, name, std::nullopt, "", progress, key));
   return std::move(restored.backup);
 }
 
 Result<Restored> restore_backup(int descriptor, const std::string& name,
                                 const std::string& directory, const std::string& node,
-                                const std::function<Status(const Backup&)>& accept,
                                 const BackupProgress& progress, const EncryptionConfig& key) {
   REJOIN_TRY(backup::check_is_free(directory));
-  return restore_file(descriptor, name, directory, node, accept, progress, key);
-}
-
-// Peers may have garbage-collected what they need to merge an older state with theirs.
-bool is_too_old_to_rejoin(const Backup& backup, const NodeOptions& options) {
-  if (backup.can_rebase && options.overlay && options.overlay->leaf) return false;
-  const bool may_be_dialled = !options.listen.empty() && !options.listen.ends_with('*');
-  const bool peers_forget = options.members.empty()
-                                ? options.overlay || !options.peers.empty() || may_be_dialled
-                                : options.members.size() > 1;
-  const auto made = std::chrono::milliseconds(backup.time_millis);
-  const auto now = std::chrono::milliseconds(backup.read_at_millis > 0 ? backup.read_at_millis
-                                                                       : time_now().wall_millis);
-  return peers_forget && now - made >= options.forget_after;
+  return restore_file(descriptor, name, directory, node, progress, key);
 }
 
 Result<Restored> backup::restore_store(const std::string& name, const Destination& destination,

@@ -36,8 +36,6 @@ inline constexpr CounterField<CoreCounters> core_counter_fields[] = {
      "Deltas received and merged."},
     {"comparisons", &CoreCounters::comparisons, "rejoin_comparisons_total",
      "Full-state reconciliations started with peers that were offline for a long time."},
-    {"parts_from_others", &CoreCounters::parts_from_others, "rejoin_parts_from_others_total",
-     "Always 0, because a state is transferred from one peer."},
     {"transfers_abandoned", &CoreCounters::transfers_abandoned, "rejoin_transfers_abandoned_total",
      "Incoming or outgoing transfers abandoned because they stalled."},
     {"event_catchups_sent", &CoreCounters::event_catchups_sent, "rejoin_event_catchups_sent_total",

@@ -84,9 +84,6 @@ void read_http(ConfigTable& reader, HttpConfig& into) {
   reader.read("plaintext", into.plaintext);
   reader.integer("connections_max", 0, into.connections_max);
   reader.milliseconds("client_timeout_ms", into.client_timeout);
-  // Configurations for 0.2.0 raise the keep-alive time through the client timeout.
-  into.keep_alive = std::clamp(12 * into.client_timeout, into.keep_alive,
-                               std::chrono::milliseconds(interval_ms_max));
   reader.milliseconds("keep_alive_ms", into.keep_alive);
 }
 
@@ -141,7 +138,6 @@ void read_backup(ConfigTable& reader, BackupConfig& into) {
   reader.integer("increments_max", 0, into.increments_max);
   reader.milliseconds("retry_for_ms", into.retry_for);
   reader.read("seed_url", into.seed_url);
-  reader.read("seed_any_age", into.seed_any_age);
   reader.read("web_identity", into.web_identity);
   reader.read("role_arn", into.role_arn);
   reader.file("web_identity_token_file", into.web_identity_token_file);

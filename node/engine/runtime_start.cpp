@@ -215,10 +215,7 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
   std::filesystem::remove_all(conversion_staging_folder(options_.directory), ignored);
   if (store->migrated_from() != 0) {
     log_.write({log_info, "store_migrated",
-                "migrated the store from format " + std::to_string(store->migrated_from()) +
-                    "; to return to the previous release, first run `rejoin node --downgrade "
-                    "--store-format " +
-                    std::to_string(std::clamp<std::int64_t>(store->migrated_from(), 2, 3)) + "`"});
+                "migrated the store from format " + std::to_string(store->migrated_from())});
   }
   const std::string doubt = store->doubt();
   if (!doubt.empty()) {

@@ -44,13 +44,11 @@ class Download {
       : folder_(selection.folder), staging_(staging), files_(files), hooks_(hooks) {}
 
   Status write_store(const Manifest& manifest) const {
-    sqlite::Layout layout = restored_layout;
-    if (manifest.dump.needs_format_6) layout.format = sqlite::catalog_format_version;
     sqlite3_vfs* const plain = sqlite3_vfs_find(nullptr);
     REJOIN_TRY_ASSIGN(const auto encryption, sqlite::EncryptingVfs::of_directory(staging_, plain));
     auto store = sqlite::SnapshotWriter::open(encryption ? encryption->get() : plain,
                                               sqlite::database_path(staging_),
-                                              manifest.dump.position, layout);
+                                              manifest.dump.position, restored_layout);
     if (!store) return std::move(store).error();
     DumpLoader loader(**store, history::archive_path(staging_), staging_, files_);
     REJOIN_TRY(download(folder_, manifest, loader, hooks_));
@@ -176,13 +174,6 @@ Status seed_directory(const NodeOptions& options, const std::function<void(const
   const BackupConfig& config = options.backup;
   RestoreRequest request{"", options.directory, options.name, options.cluster};
   request.encryption = options.encryption;
-  request.accept = [&](const Backup& backup) -> Status {
-    if (!config.seed_any_age && is_too_old_to_rejoin(backup, options)) {
-      log({log_warn, "seed_is_old",
-           "the backup is older than forget_after_ms; upgrade any peer that runs 0.2.0"});
-    }
-    return {};
-  };
   TransferHooks hooks;
   hooks.on_retry = [&](const Error& error) {
     log({log_warn, "seed_retry", "retrying: " + error.to_string()});

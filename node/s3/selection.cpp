@@ -38,7 +38,7 @@ Result<std::optional<Selection>> select_first_accepted(const std::vector<NodeBac
     auto selection = select_in(backups, request.at_millis);
     if (!selection) return std::move(selection).error();
     const Manifest& manifest = selection->first();
-    Status accepted = request.accept(manifest.about);
+    Status accepted;
     if (!request.cluster.empty() && manifest.about.cluster != request.cluster) {
       accepted = make_error(
           ErrorCode::invalid_argument,
@@ -64,7 +64,6 @@ Result<Manifest> NodeBackups::read_manifest(const BackupId& id) const {
   auto manifest = folder.read_manifest(id);
   if (!manifest) return manifest;
   manifest->about.time_millis = times.at(id);
-  manifest->about.read_at_millis = folder.now_millis();
   return manifest;
 }
 

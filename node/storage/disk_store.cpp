@@ -165,14 +165,13 @@ Status DiskStore::recognize() {
   if (*version < oldest_format_version || *version > format_version_max) {
     return connection_->corrupt("unknown store format " + std::to_string(*version));
   }
-  if (*version > catalog_format_version) {
-    return make_error(ErrorCode::unsupported_version,
-                      "the store has format " + std::to_string(*version) +
-                          ", but this release reads formats up to " +
-                          std::to_string(catalog_format_version) +
-                          "; a newer release wrote it, so run that release, or use its `rejoin "
-                          "node --downgrade` to convert the store",
-                      path_);
+  if (*version > format_version) {
+    return make_error(
+        ErrorCode::unsupported_version,
+        "the store has format " + std::to_string(*version) +
+            ", but this release reads formats up to " + std::to_string(format_version) +
+            "; a newer release wrote it, so run that release, or restore an earlier backup",
+        path_);
   }
   auto tables = connection_->prepare("SELECT sql FROM sqlite_schema ORDER BY rowid");
   if (!tables.ok()) return std::move(tables).error();
@@ -261,7 +260,8 @@ Status DiskStore::load_lazily(ScanVisitor& visitor, bool always_verifies) {
   const bool verifies = always_verifies || is_small() || may_be_inconsistent_copy();
   const auto found = read(visitor, verifies ? Scan::everything : Scan::without_cells);
   if (!found) return found.error();
-  if (format_ != wanted_format()) return {};
+  // The migration may have failed. A catalog needs the indexes of the present format.
+  if (format_ < (spaces_.contains(catalog_space) ? format_version : first_paged_version)) return {};
   auto reader = open_reader(*found);
   if (!reader) return std::move(reader).error();
   reader_ = *std::move(reader);
@@ -270,7 +270,7 @@ Status DiskStore::load_lazily(ScanVisitor& visitor, bool always_verifies) {
 }
 
 Result<bool> DiskStore::load_on_demand(bool always_verifies) {
-  if (format_ != catalog_format_version) return false;
+  if (format_ != format_version) return false;
   const bool verifies = always_verifies || is_small() || may_be_inconsistent_copy();
   const auto found = begin_loading();
   if (!found) return found.error();
@@ -295,12 +295,6 @@ Result<std::shared_ptr<CellReader>> DiskStore::open_reader(const FoundCommits& f
   auto reader = std::make_shared<CellReader>(vfs_, options_.directory, path_);
   if (auto opened = reader->open(found); !opened) return std::move(opened).error();
   return reader;
-}
-
-// A copy of a running node can have a catalog in its commits, and a snapshot from before that.
-std::int64_t DiskStore::wanted_format() const {
-  const bool has_catalog = format_ == catalog_format_version || spaces_.contains(catalog_space);
-  return has_catalog ? catalog_format_version : format_version;
 }
 
 bool DiskStore::may_be_inconsistent_copy() const {
@@ -475,8 +469,9 @@ Status DiskStore::go_on(const FoundCommits& found) {
   log_ = *std::move(log);
   if (options_.has_sync_window) log_->grow_as_needed();
   loaded_ = true;
-  if (format_ != wanted_format()) migrate();
-  if (format_ != found_format && found_format < format_version) migrated_from_ = found_format;
+  // After a failure, as on a full disk, the store still works, and the next snapshot converts it.
+  if (format_ != format_version) note(migrate());
+  if (format_ != found_format) migrated_from_ = found_format;
   return {};
 }
 
@@ -512,17 +507,10 @@ Status DiskStore::acknowledge(bool sync, bool closed) {
 
 namespace {
 
-bool needs_format_6(const PersistBatch& batch) {
-  const auto has_new_cell = [](const StoredCells& cells) {
-    return std::ranges::any_of(cells, [](const Document::StoredCell& cell) {
-      return is_unknown_to_earlier_release(cell.key, cell.bytes);
-    });
-  };
+bool adds_catalog(const PersistBatch& batch) {
   const auto is_catalog = [](const std::string& name) { return name == catalog_space; };
   return std::ranges::any_of(batch.spaces, is_catalog, &SpaceRecord::space) ||
-         std::ranges::any_of(batch.moved, is_catalog, &MoveRecord::to) ||
-         std::ranges::any_of(batch.checkpoints, has_new_cell, &CheckpointRecord::dirty_cells) ||
-         std::ranges::any_of(batch.cells, has_new_cell, &CellsRecord::cells);
+         std::ranges::any_of(batch.moved, is_catalog, &MoveRecord::to);
 }
 
 void update_names(SpaceNames& names, const PersistBatch& batch) {
@@ -606,9 +594,7 @@ Status DiskStore::write(const PersistBatch& batch) {
   const bool drops_space = !std::ranges::all_of(batch.dropped, is_auxiliary_name);
   end_snapshot(drops_space || is_snapshot_overdue());
   if (damage_) return *damage_;
-  if (format_ != catalog_format_version && needs_format_6(batch)) {
-    if (auto converted = convert_to_format_6(); !converted.ok()) return converted;
-  }
+  if (format_ != format_version && adds_catalog(batch)) REJOIN_TRY(migrate());
   if (auto known = check(batch); !known.ok()) return known;
   auto status = append(batch);
   const bool is_full = !status.ok() && status.error().code == ErrorCode::disk_full;

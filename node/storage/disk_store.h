@@ -55,9 +55,6 @@ class DiskStore {
   Status write(const PersistBatch& batch);
   // Leaves nothing of what was deleted in its files: writes all of them anew.
   Status scrub();
-  // Leaves it in format 2, 3 or 5, without a catalog. After a crash at any moment it is complete,
-  // in one of the formats.
-  Status downgrade(std::int64_t format = last_version_with_log);
   // Leaves a store that was loaded as one file, unless its commit logs are very large.
   Status close();
   Status take_maintenance_error() { return std::exchange(maintenance_error_, {}); }
@@ -99,8 +96,7 @@ class DiskStore {
   Result<FoundCommits> read(ScanVisitor& visitor, Scan what);
   Result<std::shared_ptr<CellReader>> open_reader(const FoundCommits& found) const;
   // Whether the reader knows which spaces exist, instead of `spaces_`.
-  bool looks_up_names() const { return reader_ && format_ == catalog_format_version; }
-  std::int64_t wanted_format() const;
+  bool looks_up_names() const { return reader_ && format_ == format_version; }
   bool may_be_inconsistent_copy() const;
   Status append(const PersistBatch& batch);
   Status judge(const FoundCommits& found);
@@ -109,10 +105,8 @@ class DiskStore {
   bool is_spoiled(const Acknowledged& acknowledged) const;
   Status go_on(const FoundCommits& found);
   Status end_write_ahead_log();
-  void migrate();
-  Status convert_to_format_6();
+  Status migrate();
   Status drop_unused_catalog(const PersistBatch& next);
-  Status downgrade_to_format_2();
   Error explain_damage(Error damage) const;
   Status acknowledge(bool sync, bool closed = false);
   Status check(const PersistBatch& batch) const;
@@ -129,15 +123,12 @@ class DiskStore {
     std::size_t unread_file = commit_files;  // of commits; the snapshot has all of them
     std::shared_ptr<CellReader> reader = {};
     std::function<void()> on_cell = {};  // that is written to a new file
-    bool is_downgrade = false;           // it omits the index and the catalog, and joins segments
 
     bool is_in_place(std::int64_t format, std::uint64_t bytes) const {
-      return !is_downgrade && format >= format_version && format <= layout.format &&
-             bytes > replaced_bytes_max;
+      return format >= first_paged_version && bytes > replaced_bytes_max;
     }
   };
-  SnapshotJob next_snapshot(std::int64_t format) const;
-  SnapshotJob next_snapshot() const { return next_snapshot(wanted_format()); }
+  SnapshotJob next_snapshot() const;
   // Uses nothing of the store but its files, so it can run on another thread. Returns the bytes
   // that it has updated in place.
   static Result<std::uint64_t> write_snapshot(const std::string& directory, sqlite3_vfs* vfs,

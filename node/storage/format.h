@@ -24,10 +24,8 @@
 namespace rejoin::node::sqlite {
 
 inline constexpr std::int64_t application_id = 0x524A4E31;  // "RJN1": in the file's header
-inline constexpr std::int64_t format_version = 5;           // SQLite's user_version
+inline constexpr std::int64_t format_version = 6;           // SQLite's user_version
 inline constexpr std::int64_t oldest_format_version = 1;    // without retired replica ids
-// A store with a catalog, which release 0.2.0 must refuse. It adds indexes to format 5.
-inline constexpr std::int64_t catalog_format_version = 6;
 // No release will ever write a higher number, so that is damage. SQLite's header has no checksum.
 inline constexpr std::int64_t format_version_max = 255;
 // Up to this one the database took each commit itself, by a write-ahead log of SQLite's.
@@ -36,18 +34,20 @@ inline constexpr std::int64_t last_version_with_log = 2;
 // Up to this one each cell was a row.
 inline constexpr std::int64_t last_version_without_blocks = 3;
 // In format 4, blocks did not record where they end, and there were no index cells.
+// From this one on, cells can be read on demand and updated in place. Format 6 adds
+// `table_indexes`.
+inline constexpr std::int64_t first_paged_version = 5;
 
 constexpr bool has_blocks(std::int64_t format) { return format > last_version_without_blocks; }
 
-inline constexpr std::array<const char*, 2> catalog_format_indexes = {
+inline constexpr std::array<const char*, 2> table_indexes = {
     "CREATE INDEX spaces_by_name ON spaces(name)", "CREATE INDEX log_by_space ON log(space)"};
 
 // The statements that make an empty store, in the order and spelling in which SQLite keeps them.
 std::vector<const char*> schema_of(std::int64_t format);
 
-// How a database is written. Readers need only the format, which is in the file.
+// How a database is written. Readers need none of this.
 struct Layout {
-  std::int64_t format = format_version;
   std::size_t log_row_bytes_max = 0;
   std::size_t block_bytes = 0;
 };

@@ -114,7 +114,7 @@ Result<Inspection> inspect_paged(const std::string& directory) {
     store.reset();
     return inspect(directory);
   };
-  if (store->is_small() || store->format() < sqlite::format_version) return inspect_whole();
+  if (store->is_small() || store->format() < sqlite::first_paged_version) return inspect_whole();
 
   sqlite::PagedLoader loader;
   CountingVisitor counter(loader);

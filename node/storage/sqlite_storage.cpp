@@ -97,6 +97,4 @@ Status SqliteStorage::take_maintenance_error() { return impl_->store->take_maint
 
 Status SqliteStorage::close() { return impl_->store->close(); }
 
-Status SqliteStorage::downgrade() { return impl_->store->downgrade(); }
-
 }  // namespace rejoin::node

@@ -32,16 +32,6 @@ std::string Acknowledged::encode() const {
   return out;
 }
 
-std::string Acknowledged::encode_for_format_2() const {
-  std::string out(first_acked_magic);
-  Writer to(out);
-  to.fixed64(static_cast<std::uint64_t>(commits));
-  to.fixed64(boot);
-  to.fixed64(uncertain ? flag_uncertain : 0);
-  to.fixed64(XXH3_64bits(out.data(), out.size()));
-  return out;
-}
-
 std::optional<Acknowledged> Acknowledged::decode(std::string_view bytes) {
   const bool is_first = bytes.starts_with(first_acked_magic);
   if (!is_first && !bytes.starts_with(acked_magic)) return std::nullopt;

@@ -37,7 +37,6 @@ struct Acknowledged {
   bool closed = false;     // nothing was written afterwards
 
   std::string encode() const;
-  std::string encode_for_format_2() const;
   static std::optional<Acknowledged> decode(std::string_view bytes);
 };
 

@@ -19,7 +19,6 @@ class TwoNodes : public ::testing::Test, Host {
   TwoNodes() {
     w.add_mesh({"a", "b"}, [](CoreOptions& options) {
       options.members = {"a", "b"};
-      options.takes_attachments = true;
       options.forget_after = std::chrono::seconds(10);
     });
   }

@@ -1,17 +1,17 @@
 """Backups of a node whose clock is wrong, or was."""
 
-import os
+import calendar
 import re
 import time
 from datetime import datetime
 
 import pytest
 from backed_up import SPACE, URL
-from fake_clocks import clock_off_by, fake_clock
+from fake_clocks import clock_off_by
 from real_nodes import put, wait_until
 
 DAY = 86400
-HAS_PEERS = "[overlay]\n" + SPACE  # so the age of a backup matters
+HAS_PEERS = "[overlay]\n" + SPACE
 
 
 def listed_ages(node):
@@ -91,7 +91,10 @@ def test_a_future_id_does_not_hide_that_a_backup_is_old(make_node, node, s3):
     url = upload_with_a_future_id(node, s3, days_ago=300)
     for name, source in {"b": URL, "c": url}.items():
         said = make_node(name, HAS_PEERS).run("restore", source)
-        assert "older than forget_after_ms" in said
+        made = calendar.timegm(
+            time.strptime(re.findall(r"backup of .*, (\d+-\d+-\d+)", said)[0], "%Y-%m-%d")
+        )
+        assert 299 <= (time.time() - made) / DAY <= 302
 
 
 def test_the_schedule_counts_from_the_real_time_of_a_future_id(make_node, s3):
@@ -101,12 +104,3 @@ def test_the_schedule_counts_from_the_real_time_of_a_future_id(make_node, s3):
     node.change(scheduled=True)
     node.start()
     wait_until(lambda: round(node.metric("rejoin_backup_age_seconds") / DAY) == 2, "the age")
-
-
-def test_a_restore_judges_the_age_of_a_backup_by_the_services_clock(make_node, node, s3):
-    node.upload()
-    said = make_node("b", HAS_PEERS).run("restore", URL, env=os.environ | fake_clock("+365d"))
-    assert "older than forget_after_ms" not in said
-    s3.seconds_ahead = 365 * DAY  # a year passes, except on the node's clock
-    said = make_node("c", HAS_PEERS).run("restore", URL)
-    assert "older than forget_after_ms" in said

@@ -126,11 +126,9 @@ def test_a_node_does_not_start_empty_if_its_seed_cannot_be_used(make_node, node)
     assert "the credentials were rejected" in new.run("node", exit_code=1)
 
 
-@pytest.mark.parametrize("any_age", [False, True])
-def test_an_old_seed_is_used_with_a_warning(make_node, node, any_age):
+def test_an_old_seed_is_used(make_node, node):
     node.write(put("/k", 1))
     node.upload()
     config = "forget_after_ms = 1\n[overlay]\n" + SPACE
-    new = make_node("b", config, seed_url=URL, seed_any_age=any_age)
+    new = make_node("b", config, seed_url=URL)
     assert new.start().get("/k") == 1
-    assert ("older than forget_after_ms" in new.log()) != any_age

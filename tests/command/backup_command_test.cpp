@@ -377,19 +377,15 @@ TEST_F(BackupCommand, whoever_was_a_member_is_found_out_anew) {
   EXPECT_EQ(members[0]["name"], "fresh");
 }
 
-TEST_F(BackupCommand, an_old_one_is_restored_with_a_warning) {
+TEST_F(BackupCommand, an_old_one_is_restored) {
   const std::string quick = NodeProcess::quick + std::string("forget_after_ms = 1\n");
   NodeProcess a("a"), fresh("b", "members = [\"a\", \"b\"]\n", quick);
   a.start();
   back_up(a);
   std::this_thread::sleep_for(std::chrono::milliseconds(5));
-  const Finished warned = run({"restore", "--config", fresh.config(), file});
-  EXPECT_EQ(warned.exit_code, 0);
-  EXPECT_THAT(warned.out, AllOf(HasSubstr("older than forget_after_ms"), HasSubstr("restored to")));
-  NodeProcess alone("c", "members = [\"a\", \"c\"]\n", quick);
-  const Finished quiet = run({"restore", "--config", alone.config(), "--peers-are-gone", file});
-  EXPECT_EQ(quiet.exit_code, 0);
-  EXPECT_EQ(quiet.out.find("forget_after_ms"), std::string::npos);
+  const Finished restored = run({"restore", "--config", fresh.config(), file});
+  EXPECT_EQ(restored.exit_code, 0);
+  EXPECT_THAT(restored.out, HasSubstr("restored to"));
 }
 
 }  // namespace backup_command_test

@@ -355,20 +355,4 @@ TEST_F(ManyExpiries, an_emptied_index_asks_for_no_retry_when_the_disk_fails) {
   EXPECT_EQ(next_expiry(site.document), std::nullopt);
 }
 
-TEST_F(ManyExpiries, a_copy_for_an_earlier_release_has_them_in_one_unit) {
-  add_keys();
-  const auto staged = std::make_shared<MapSource>();
-  CopyPage page;
-  while (page.header.empty()) {
-    page = copy_page_for_earlier_release(site.document, page.position, 50'000).value();
-    staged->write(page.cells);
-  }
-  EXPECT_TRUE(indexed_expiries(*staged).empty());
-  Document copy(two);
-  ASSERT_TRUE(open_paged(copy, page.header, {staged, site.cache}));
-  EXPECT_GT(resident_bytes(copy), memory_max);
-  EXPECT_EQ(next_expiry(copy), at(2000));
-  EXPECT_TRUE(preload(copy));
-}
-
 }  // namespace rejoin::paged_expiry_test

@@ -57,8 +57,7 @@ struct Fleet {
     EXPECT_TRUE(rebase.join().ok());
     Result<std::size_t> held = std::size_t{0};
     while (held && !rebase.is_restored()) {
-      write(device,
-            [&](Transaction& t) { return Status(held = rebase.restore(t, "device", seconds(1))); });
+      write(device, [&](Transaction& t) { return Status(held = rebase.restore(t, "device")); });
     }
     EXPECT_TRUE(by_copy == device.canonical_state());
     EXPECT_TRUE(hub.join(device.delta_since(hub.clock())).ok());
@@ -76,8 +75,7 @@ struct Fleet {
     const auto merge = MergeRun{.is_rebase = true, .removed_min = removed_min}(*site, copy).value();
     for (Rebase& rebase = *merge->rebase();
          !rebase.is_restored() && !testing::Test::HasFailure();) {
-      write(site->document,
-            [&](Transaction& t) { return Status(rebase.restore(t, "device", seconds(1))); });
+      write(site->document, [&](Transaction& t) { return Status(rebase.restore(t, "device")); });
     }
     EXPECT_TRUE(site->document.check_invariants().ok());
     return site->document.canonical_state();
@@ -161,36 +159,6 @@ TEST(Rebase, a_log_entry_that_release_0_2_0_has_inserted_again_is_kept_once) {
   ASSERT_TRUE(f.device.join(f.hub.delta_since(f.device.clock())).ok());
   EXPECT_EQ(f.device.root().log("log").values(), (std::vector<Value>{"shared", "offline"}));
   EXPECT_TRUE(f.device.check_invariants().ok());
-}
-
-TEST(Rebase, a_removal_reaches_what_release_0_2_0_has_inserted_again) {
-  Fleet f;
-  write(f.device, [](Transaction& t) { return t.root().text("t").insert(0, "X"); });
-  const Dot old_id = last_write(f.device);
-  ASSERT_TRUE(f.hub.join(f.device).ok());
-  write(f.device, [](Transaction& t) { return t.root().text("t").remove(0, 1); });
-  write(f.hub, [](Transaction& t) { return t.root().text("t").remove(0, 1); });
-  write(f.hub, [](Transaction& t) { return t.root().text("t").insert(0, "X"); });
-  const Dot new_id = last_write(f.hub);
-  write(f.hub, [&](Transaction& t) { return record_reinsertion(t, old_id, new_id); });
-  f.come_back();
-  EXPECT_EQ(f.hub.root().text("t").to_string(), "");
-}
-
-TEST(Rebase, accepts_the_steps_of_release_0_2_0) {
-  Fleet f;
-  append(f.hub, "shared");
-  f.share();
-  append(f.device, "offline");
-  append(f.hub, "online");
-  const Delta upstream = f.hub.whole();
-  Rebase rebase(f.device, upstream);
-  EXPECT_FALSE(rebase.has_insertions());
-  write(f.device, [&](Transaction& t) { return rebase.withdraw(t); });
-  ASSERT_TRUE(rebase.join().ok());
-  write(f.device, [&](Transaction& t) { return Status(rebase.restore(t, "device")); });
-  const std::vector<Value> expected = {"shared", "online", "offline"};
-  EXPECT_EQ(f.device.root().log("log").values(), expected);
 }
 
 TEST(Rebase, marks_stay_on_late_text) {

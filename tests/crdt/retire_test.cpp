@@ -158,22 +158,6 @@ TEST(Retire, size_of_a_removal_does_not_depend_on_retired_ids_outside_its_subtre
   EXPECT_LT(sites.b.document.header().size(), header + 100);
 }
 
-TEST(Retire, removals_list_all_retired_ids_in_a_transaction_that_needs_them) {
-  ManyRetired sites;
-  for (const bool is_needed : {false, true}) {
-    write(sites.a, "first", "x");
-    write(sites.a, "second", "x");
-    Transaction transaction = sites.a.document.begin({});
-    int calls = 0;
-    list_retired_ids_if(transaction, [&] { return ++calls > 0 && is_needed; });
-    ASSERT_TRUE(transaction.root().map("first").clear().ok());
-    ASSERT_TRUE(transaction.root().map("second").clear().ok());
-    EXPECT_EQ(transaction.commit()->encoded().size() > 100 * sizeof(ReplicaId), is_needed);
-    EXPECT_EQ(calls, 1);
-  }
-  EXPECT_LT(clear(sites.a, "100")->encoded().size(), 100u);
-}
-
 TEST(Retire, whole_state_replaces_a_delta_that_would_add_over_a_million_clock_entries) {
   ManyRetired sites;
   const auto remove_maps = [&](int from, int to) {

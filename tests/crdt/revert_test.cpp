@@ -553,7 +553,6 @@ TEST(Revert, of_a_removal_restores_the_expiry_even_if_it_was_collected) {
     std::vector<EventPtr> events;
     const auto commit = [&](const std::function<void(Transaction&)>& write) {
       Transaction transaction = document.begin({HybridTime{events.size() + 1}, "", ""});
-      set_upgrade_check(transaction, [] { return true; });
       write(transaction);
       events.push_back(transaction.commit());
     };

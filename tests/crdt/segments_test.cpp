@@ -226,29 +226,12 @@ TEST(Segments, an_index_is_built_and_values_are_scanned_in_little_memory) {
   EXPECT_EQ(found, long_size);
 }
 
-TEST(Segments, an_earlier_release_gets_one_cell_and_starts_again_after_its_upgrade) {
+TEST(Segments, a_copy_that_began_with_release_0_2_0_starts_again) {
   SmallSite site(1);
   site.grow(Type::text, 1000);
-  site.grow(Type::set, 1000);
-  const CopyPage first = copy_page_for_earlier_release(site.document, "", 1000).value();
-  EXPECT_TRUE(copy_page(site.document, first.position, 1000)->restarts);
-
-  MapSource staged;
-  CopyPage page;
-  while (page.header.empty()) {
-    page = copy_page_for_earlier_release(site.document, page.position, 1000).value();
-    staged.write(page.cells);
-  }
-  Document copy(site.document.self());
-  ASSERT_TRUE(copy.load_header(page.header));
-  for (const auto& [key, bytes] : staged.cells) {
-    EXPECT_FALSE(is_unknown_to_earlier_release(key, bytes));
-    if (is_index_key(key)) continue;
-    EXPECT_FALSE(lists_segments(bytes));
-    ASSERT_TRUE(copy.load_cell(key, bytes));
-  }
-  ASSERT_TRUE(copy.finish_load());
-  EXPECT_EQ(copy.hash(), site.document.hash());
+  const std::string position = copy_page(site.document, "", 1000)->position;
+  EXPECT_FALSE(copy_page(site.document, position, 1000)->restarts);
+  EXPECT_TRUE(copy_page(site.document, std::string(10, '\xfe') + position, 1000)->restarts);
 }
 
 TEST(Segments, a_document_that_is_not_paged_loads_them_and_deletes_them_with_its_next_change) {

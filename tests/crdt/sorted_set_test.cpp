@@ -99,12 +99,6 @@ TEST_F(SortedSet, a_rejected_write_changes_nothing) {
   EXPECT_EQ(set.set("\xFF", 1).error().code, ErrorCode::invalid_argument);
   EXPECT_EQ(set.increment(std::string(limits::key_bytes_max + 1, 'x'), 1).error().code,
             ErrorCode::limit_exceeded);
-  guard_sorted_sets(transaction,
-                    [] { return Status(make_error(ErrorCode::unsupported_version, "not yet")); });
-  EXPECT_EQ(set.set("m", 1).error().where, "/sorted_set:z");
-  EXPECT_FALSE(set.increment("m", 1));
-  EXPECT_FALSE(set.create());
-  EXPECT_FALSE(from_json(transaction, {}, json::parse(R"({"z": {"$sorted_set": []}})")));
   EXPECT_TRUE(set.remove("m"));
   EXPECT_TRUE(transaction.root().remove("z", Type::sorted_set));
   EXPECT_EQ(transaction.commit(), nullptr);

@@ -84,26 +84,6 @@ TEST_F(StoredRemovals, rule_out_a_delta_even_when_they_are_evicted) {
   EXPECT_EQ(a.document.delta_since(b.document.clock()).scope, Delta::Scope::whole);
 }
 
-TEST_F(StoredRemovals, are_in_the_header_of_a_copy_for_an_earlier_release) {
-  remove(0, 200);
-  MapSource staged;
-  CopyPage page;
-  while (page.header.empty()) {
-    page = copy_page_for_earlier_release(a.document, page.position, 10'000).value();
-    staged.write(page.cells);
-  }
-  Document copy(a.document.self());
-  ASSERT_TRUE(copy.load_header(page.header));
-  EXPECT_EQ(uncollected_removals(copy), 200U);
-  for (const auto& [key, bytes] : staged.cells) {
-    EXPECT_FALSE(is_unknown_to_earlier_release(key, bytes));
-    if (is_index_key(key)) continue;
-    ASSERT_TRUE(copy.load_cell(key, bytes));
-  }
-  ASSERT_TRUE(copy.finish_load());
-  EXPECT_EQ(copy.hash(), a.document.hash());
-}
-
 TEST_F(StoredRemovals, of_one_list_do_not_make_its_cell_grow) {
   const auto refill = [&](int times) {
     for (int i = 0; i < times; ++i) {

@@ -29,7 +29,7 @@ def traced(node, action, *options):
     return done, trace.read_text()
 
 
-def test_a_store_is_encrypted_and_decrypted_for_a_downgrade(plain):
+def test_a_store_is_encrypted_and_decrypted(plain):
     assert "rejoin encryption enable" in plain.refusal()
     for _ in range(2):
         plain.run("encryption", "enable")
@@ -38,12 +38,10 @@ def test_a_store_is_encrypted_and_decrypted_for_a_downgrade(plain):
     assert "open in another process" in plain.run("encryption", "disable", exit_code=1)
     plain.note("later", "while encrypted")
     plain.kill()
-    assert "rejoin encryption disable" in plain.run("node", "--downgrade", exit_code=1)
 
     plain.run("encryption", "disable")
     plain.use_key(None)
     rejoin("audit", "verify", plain.directory)
-    plain.run("node", "--downgrade", "--store-format", "5")
     plain.start().check()
     assert plain.exported("/notes/later/text") == "while encrypted"
     assert "may be missing" not in plain.log()

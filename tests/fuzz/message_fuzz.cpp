@@ -25,7 +25,6 @@ std::vector<std::string> seeds() {
                     .applied = document.clock(),
                     .durable = document.clock(),
                     .state = document.hash(),
-                    .view = w,
                     .retired = document.hash(),
                     .writer = document.self()});
     const std::string bytes = document.delta_since(Clock()).encoded();
@@ -36,7 +35,7 @@ std::vector<std::string> seeds() {
   for (const Body& body :
        {Body(Hello{.challenge = 4, .answer = 5}),
         Body(Hello{.challenge = 4, .answer = 5, .self = Introduction{6, 7, true, true, 8}}),
-        Body(Summary{.of_all = hash, .spaces = 3, .view = 8, .life = 9}),
+        Body(Summary{.of_all = hash, .spaces = 3, .life = 9}),
         Body(Digests{{{.space = space, .clock = hash, .state = hash},
                       {.space = "b", .clock = hash, .state = {}}},
                      9}),
@@ -52,7 +51,6 @@ std::vector<std::string> seeds() {
         Body(Attachment{space, "reference", Attachment::Kind::chunk, 1, 2, 3, "bytes"}),
         Body(Range{{}, Range::Kind::sums, std::vector<StateHash>(SpaceRange::parts, {1, 2})}),
         Body(Range{SpaceRange().part(3), Range::Kind::digests, {}, {{space, {1, 2}, {3, 4}}}}),
-        Body(WantParts{.space = space, .partition = {8, 2}, .parts = {{7, 1}, {0, 2}}}),
         Body(Piece{.serial = 3, .message = 2, .total_bytes = 99, .offset = 9, .bytes = "xyz"}),
         Body(
             Census{.space = "s", .number = 3, .members = 9, .entries = {{}, {2, {1, 2, 3, 4}, 7}}}),

@@ -48,16 +48,11 @@ void expect_right_times(World& w) {
   w.check_everything();
 }
 
-class CoreClocks : public ::testing::TestWithParam<bool> {
- protected:
-  Adjust adjust() const { return GetParam() ? with_badge() : Adjust{}; }
-};
-
-TEST_P(CoreClocks, a_clock_that_was_ahead_and_is_repaired_stops_mattering) {
+TEST(CoreClocks, a_clock_that_was_ahead_and_is_repaired_stops_mattering) {
   for (const bool restarts : {false, true}) {
     World w(1);
     w.machines["b"].clock_skew_millis = four_years_ms;
-    w.add_mesh({"a", "b"}, adjust());
+    w.add_mesh({"a", "b"}, with_badge());
     w.run_for(seconds(2));
     w.put("b", "title", "draft");
     ASSERT_TRUE(w.converge());
@@ -75,9 +70,9 @@ TEST_P(CoreClocks, a_clock_that_was_ahead_and_is_repaired_stops_mattering) {
   }
 }
 
-TEST_P(CoreClocks, a_clock_that_falls_behind_does_not_make_writes_old) {
+TEST(CoreClocks, a_clock_that_falls_behind_does_not_make_writes_old) {
   World w(2);
-  w.add_mesh({"a", "b"}, adjust());
+  w.add_mesh({"a", "b"}, with_badge());
   w.put("a", "title", "one");
   w.put("b", "x", 1);
   ASSERT_TRUE(w.converge());
@@ -91,8 +86,6 @@ TEST_P(CoreClocks, a_clock_that_falls_behind_does_not_make_writes_old) {
   const Committed late = w.put("b", "title", "three");
   EXPECT_GT(late.event->time().millis() + 10'000, w.now_of("a").wall_millis);
 }
-
-INSTANTIATE_TEST_SUITE_P(AlsoOfPeersThatDoNotSayTheirTime, CoreClocks, ::testing::Bool());
 
 TEST(CoreWrongClocks, all_name_the_one_that_is_wrong_until_it_is_right) {
   World w(3);

@@ -77,30 +77,6 @@ TEST(CoreCrossing, a_large_event_goes_on_where_the_link_was_cut) {
   w.check_everything();
 }
 
-TEST(CoreCrossing, the_released_options_for_pieces_and_rounds_do_not_keep_nodes_apart) {
-  for (const char* old : {"a", "b"}) {
-    World w(2);
-    w.check_gate = false;
-    for (const std::string name : {"a", "b"}) {
-      w.add(
-          name, {name == "a" ? "b" : "a"},
-          [&](CoreOptions& o) {
-            o.members = {"a", "b"};
-            o.takes_pieces = o.takes_census = name != old;
-          },
-          spaces_that_share_links);
-    }
-    w.run_for(seconds(2));
-    for (const std::string name : {"a", "b"}) {
-      w.put(name, "value of " + name, text(w.dice, 300'000), "large");
-      w.put(name, "x of " + name, 1);
-    }
-    ASSERT_TRUE(w.run_until([&] { return w.converged("large") && w.converged(); }, seconds(10)))
-        << w.describe();
-    w.check_everything();
-  }
-}
-
 // What has piled up is not sent event by event when less says the same.
 TEST(CoreCrossing, what_a_thin_link_could_not_carry_comes_as_it_is_by_then) {
   World w(3);

@@ -86,20 +86,9 @@ TEST(CoreDelete, an_absent_member_does_not_bring_the_space_back) {
   }
 }
 
-TEST(CoreDelete, is_refused_while_a_member_has_not_announced_support) {
+TEST(CoreDelete, needs_no_reachable_member_and_spares_the_member_list) {
   World world(1);
-  add_members(world, [](CoreOptions& options) {
-    if (options.name == "b") options.protocol_level = transport::ProtocolLevel::base;
-  });
-  const Status refused = delete_at(world, "a");
-  ASSERT_EQ(refused.error().code, ErrorCode::unsupported_version);
-  EXPECT_NE(refused.error().message.find("'b'"), std::string::npos);
-  EXPECT_TRUE(world.core("a").has_space("gone"));
-
-  world.crash("b");
-  world.machine("b").options.protocol_level = transport::ProtocolLevel::latest;
-  world.start("b");
-  world.run_for(std::chrono::seconds(10));
+  add_members(world, [](CoreOptions&) {});
   world.isolate("b");
   EXPECT_TRUE(delete_at(world, "a"));
   EXPECT_FALSE(world.core("a").delete_space(members_space, "", world.now_of("a")));

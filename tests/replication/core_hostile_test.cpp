@@ -30,7 +30,6 @@ class CoreHostile : public ::testing::Test {
     return transport::encode(Message{"rejoin", "b", sender, ours_, std::move(body)});
   }
   std::string hello(std::uint64_t sender, transport::Hello body, const std::string& from = "b") {
-    body.takes_pieces = body.takes_census = true;
     return transport::encode(Message{"rejoin", from, sender, 0, body});
   }
   // What a asks of a process that says hello; 0: nothing. Learns a's incarnation, too.
@@ -121,7 +120,6 @@ TEST_F(CoreHostile, flipped_bits_and_cut_ends_never_harm) {
       transport::WantHistory{"s", {{event->writer(), 1, 4}}},
       transport::History{"s", {event}},
       transport::Copy{"s", transport::Copy::Kind::request, "position"},
-      transport::WantParts{"s", {4, 1}, {{3, 1}, {0, 2}}},
       transport::Piece{1, 1, 500, 100, std::string(100, 'p')},
       transport::PieceAck{1, 1, 50},
       transport::Census{"s", 3, 9, {{}, {2, {1, 2, 3, 4}, 7}}},
@@ -216,22 +214,6 @@ TEST_F(CoreHostile, reports_of_an_empty_clock_cost_a_bounded_number_of_deltas) {
   }
   EXPECT_LE(core().counters().deltas_sent, 10u);
   EXPECT_GE(core().counters().deltas_sent, 2u);
-}
-
-TEST_F(CoreHostile, the_first_release_is_refused_with_the_reason) {
-  const transport::Hello first_release{.challenge = 1};
-  const std::vector<Send> sends =
-      give(transport::encode(Message{"rejoin", "b", 78, 0, first_release}));
-  ASSERT_EQ(sends.size(), 1U);
-  const auto refusal = std::get<transport::Reject>(transport::decode(sends[0].bytes)->body);
-  EXPECT_EQ(refusal.code, ErrorCode::unsupported_version);
-  EXPECT_NE(refusal.reason.find("upgrade it"), std::string::npos);
-  EXPECT_FALSE(is_heard(78));
-  EXPECT_TRUE(core().earlier_peers().empty());  // the hello may be older than the running process
-
-  w.run_for(2 * core().options().peer_timeout);
-  give(transport::encode(Message{"rejoin", "b", 78, 0, first_release}));
-  EXPECT_EQ(core().earlier_peers(), std::vector<std::string>{"b"});
 }
 
 TEST_F(CoreHostile, clocks_of_invented_replicas_are_not_hoarded) {

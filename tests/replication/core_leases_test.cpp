@@ -167,10 +167,6 @@ TEST_F(CoreLeases, a_lease_ends_with_what_its_commits_depend_on) {
   EXPECT_TRUE(lease->permits_reads());
   renew();
   EXPECT_TRUE(lease->permits_writes(w.now_of("a")));
-
-  a().add_peer("c", w.now_of("a"));
-  a().release_spaces();
-  EXPECT_FALSE(lease->permits_writes(w.now_of("a"))) << "the new peer may be of an earlier release";
 }
 
 TEST_F(CoreLeases, a_lease_is_only_so_far_ahead_of_the_core) {

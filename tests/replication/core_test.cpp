@@ -305,7 +305,7 @@ TEST(Core, full_mesh_sends_each_event_once_to_each_peer) {
 TEST(Core, clock_that_is_far_ahead_is_reported_and_does_not_drag_others) {
   World w(17);
   w.machines["a"].clock_skew_millis = 3'600'000;
-  w.add_mesh({"a", "b"});
+  w.add_mesh({"a", "b"}, [](CoreOptions& options) { options.badge = Badge(); });
   w.run_for(milliseconds(100));
   w.put("a", "x", 1);
   ASSERT_TRUE(w.converge());

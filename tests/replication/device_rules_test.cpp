@@ -75,7 +75,6 @@ const Grant grant{granted_to("till-7-a"),
 Grant with_hubs() {
   Grant listing = grant;
   listing.hub_list = {{{"north", {"wss://example.org", {"old key", "new key"}}}}, {7, 8}};
-  listing.are_replicas_upgraded = true;
   return listing;
 }
 
@@ -85,10 +84,10 @@ TEST(Grant, is_decoded_as_it_was_encoded_and_may_be_extended) {
   EXPECT_EQ(Grant::decode(with_hubs().encoded() + "later"), with_hubs());
 }
 
-TEST(Grant, a_truncated_one_is_refused_unless_it_ends_as_in_the_previous_release) {
+TEST(Grant, a_truncated_one_is_refused_unless_it_ends_as_release_0_2_0_stored_it) {
   std::string bytes = grant.encoded();
-  // The proof, its hub, the hubs, the other keys, and whether all replicas are upgraded.
-  constexpr int added_bytes = 5;
+  // The proof, its hub, the hubs and the other keys.
+  constexpr int added_bytes = 4;
   for (int i = 1; i < added_bytes; ++i) {
     bytes.pop_back();
     EXPECT_EQ(Grant::decode(bytes), std::nullopt) << i;

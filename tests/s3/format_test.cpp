@@ -153,7 +153,7 @@ TEST_F(S3Format, a_damaged_dump_is_refused) {
     const std::vector<Objects> chain{single_frame(operations + input)};
     std::filesystem::remove(folder + "/history");
     const auto store = sqlite::SnapshotWriter::open(sqlite3_vfs_find(nullptr), folder + "/store",
-                                                    {}, {sqlite::format_version, 1000, 1000});
+                                                    {}, {1000, 1000});
     const backup::Receiver no_files;
     DumpLoader loader(**store, folder + "/history", folder, no_files);
     const Status read = read_dump(*reader_of(chain), {input.size(), expected, {}}, loader, {});
@@ -183,13 +183,13 @@ TEST_F(S3Format, a_manifest_is_valid_or_refused) {
   const std::string text = manifest.encode();
   EXPECT_EQ(Manifest::decode(text)->encode(), text);
   std::string newer = text;
-  newer.replace(newer.find("\"format\":1"), 10, "\"format\":3");
+  newer.replace(newer.find("\"format\":2"), 10, "\"format\":3");
   EXPECT_EQ(Manifest::decode(newer).error().code, ErrorCode::unsupported_version);
+  std::string older = text;
+  older.replace(older.find("\"format\":2"), 10, "\"format\":1");
+  EXPECT_EQ(Manifest::decode(older)->encode(), text);
   Manifest with_catalog = manifest;
-  with_catalog.dump.needs_format_6 = true;
   with_catalog.about.unlisted_spaces = 2;
-  EXPECT_NE(with_catalog.encode().find("\"format\":2"), std::string::npos);
-  EXPECT_TRUE(Manifest::decode(with_catalog.encode())->dump.needs_format_6);
   EXPECT_EQ(Manifest::decode(with_catalog.encode())->about.space_count(), 3u);
   for (int round = 0; round < 2000; ++round) {
     const auto decoded = Manifest::decode(mutated(text));

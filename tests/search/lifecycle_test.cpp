@@ -3,7 +3,6 @@
 
 #include "../node/full_disk.h"
 #include "rejoin/crdt/expiry.h"
-#include "rejoin/node/downgrade.h"
 #include "searchable.h"
 
 namespace rejoin::node {
@@ -115,9 +114,6 @@ TEST(Indexes, a_damaged_or_missing_file_is_rebuilt) {
     a.start();
     EXPECT_EQ(a.all({.text = "1234"}), Paths{"/n/1234"});
   }
-  a.stop();
-  must(downgrade_store(a.options.directory));
-  EXPECT_FALSE(fs::exists(a.index_folder()));
 }
 
 TEST(Indexes, a_full_disk_is_reported_and_loses_nothing) {

@@ -28,8 +28,7 @@ def idle_connection(client):
     ("keys", "expected"),
     [
         ("", 620_000),
-        ("client_timeout_ms = 100", 620_000),
-        ("client_timeout_ms = 100000", 1_200_000),
+        ("client_timeout_ms = 100000", 620_000),
         ("client_timeout_ms = 100000\nkeep_alive_ms = 5000", 5000),
     ],
 )

@@ -2,9 +2,7 @@
 
 import json
 import re
-import socketserver
 import subprocess
-import threading
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -194,34 +192,9 @@ def test_the_cli_shows_a_summary_and_one_page(node: Node) -> None:
     assert re.findall(r"^(t-\d+|memory) ", top, re.MULTILINE) == ["t-0700", "memory"]
 
 
-@pytest.fixture(params=["current", "0.2.0"])
-def admin_socket(request: pytest.FixtureRequest, node: Node, folder: Path) -> Iterator[Path]:
-    """The node's socket, or a proxy that treats the paging fields as release 0.2.0 does."""
-    if request.param == "current":
-        yield node.socket
-        return
+def test_the_cli_selects_spaces(node: Node) -> None:
+    admin_socket = node.socket
 
-    class Proxy(socketserver.StreamRequestHandler):
-        def handle(self) -> None:
-            for line in self.rfile:
-                fields = json.loads(line)
-                if unknown := sorted(fields.keys() & {"after", "awake", "prefix"}):
-                    message = f'request: "{unknown[0]}" is not known here'
-                    error = {"code": "invalid_argument", "message": message, "where": ""}
-                    response = {"ok": False, "error": error}
-                else:
-                    response = node.answer(**fields)
-                for added in "next", "next_elsewhere", "totals":
-                    response.pop(added, None)
-                self.wfile.write(json.dumps(response).encode() + b"\n")
-
-    with socketserver.ThreadingUnixStreamServer(str(folder / "old.sock"), Proxy) as server:
-        threading.Thread(target=server.serve_forever, args=[0.01]).start()
-        yield folder / "old.sock"
-        server.shutdown()
-
-
-def test_the_cli_selects_spaces_on_any_release(admin_socket: Path) -> None:
     def shown(*options: str) -> list[str]:
         return printed_spaces(run(admin_socket, "status", *options).stdout)
 

@@ -39,7 +39,7 @@ def verify_backup(member: Member, writers: list[Writer]) -> None:
     folder = member.directory.with_name("restored")
     folder.mkdir()
     cli("backup", "--socket", member.socket, folder / "backup")
-    cli("restore", "--peers-are-gone", "--directory", folder / member.name, folder / "backup")
+    cli("restore", "--directory", folder / member.name, folder / "backup")
     with ExitStack() as stack:
         restored = Member(stack, folder, member.name, {})
         for writer in writers:

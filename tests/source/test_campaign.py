@@ -108,7 +108,7 @@ def test_an_interrupted_campaign_prints_its_results(campaign):
 
 
 def test_the_summary_of_the_real_simulator_is_understood(campaign):
-    ended, results = campaign("half_upgraded", seconds=1e-6, program=PROGRAM)
+    ended, results = campaign("mixed_versions", seconds=1e-6, program=PROGRAM)
     assert ended.returncode == 0, ended.stderr
-    assert results["half_upgraded"]["seeds"] == 1
-    assert results["half_upgraded"]["simulated_seconds"] > 0
+    assert results["mixed_versions"]["seeds"] == 1
+    assert results["mixed_versions"]["simulated_seconds"] > 0

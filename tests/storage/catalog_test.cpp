@@ -6,9 +6,9 @@
 #include "../node/store_contents.h"
 #include "disks/disk.h"
 #include "disks/sqlite_vfs.h"
+#include "older_formats.h"
 #include "rejoin/node/backup.h"
 #include "rejoin/node/core.h"
-#include "rejoin/node/downgrade.h"
 #include "rejoin/node/inspect.h"
 #include "small_spaces.h"
 
@@ -177,6 +177,7 @@ TEST_P(CatalogFormat, no_crash_leaves_a_catalog_in_format_5) {
   SqliteVfs disk;
   const SqliteOptions options = on(disk, GetParam());
   const Hashes all = OpenStore(options).fill(20);
+  sqlite::rewrite_in_format_5("/store/rejoin.db", disk.name());
   ASSERT_EQ(format_of(options), 5);
   const auto upgrade = [&] {
     const auto storage = SqliteStorage::open(options);
@@ -186,11 +187,6 @@ TEST_P(CatalogFormat, no_crash_leaves_a_catalog_in_format_5) {
   };
   EXPECT_EQ(formats_after_crashes(disk, options, all, upgrade), (std::set<std::int64_t>{5, 6}));
   ASSERT_EQ(OpenStore(options).loaded.size(), 1u);
-  const auto downgrade = [&] {
-    if (const auto store = sqlite::DiskStore::open(options)) (void)(*store)->downgrade(5);
-  };
-  EXPECT_EQ(formats_after_crashes(disk, options, all, downgrade), (std::set<std::int64_t>{5, 6}));
-  EXPECT_EQ(format_of(options), 5);
 }
 
 INSTANTIATE_TEST_SUITE_P(Snapshots, CatalogFormat, testing::Values(4u << 10, 1u << 20));
@@ -198,6 +194,7 @@ INSTANTIATE_TEST_SUITE_P(Snapshots, CatalogFormat, testing::Values(4u << 10, 1u 
 TEST(Catalog, a_snapshot_that_was_copied_before_the_first_catalog_is_converted) {
   SqliteVfs disk;
   OpenStore(on(disk)).fill(3);
+  sqlite::rewrite_in_format_5("/store/rejoin.db", disk.name());
   const std::string snapshot = disk.contents().at("/store/rejoin.db");
   auto files = [&] {
     const OpenStore store(on(disk));
@@ -268,16 +265,6 @@ TEST_F(CatalogTools, scrubbing_keeps_the_catalog) {
   EXPECT_EQ(inspected(directory_.path(), 6), all_);
 }
 
-TEST_F(CatalogTools, each_downgrade_removes_the_catalog) {
-  for (const int format : {5, 3, 2}) {
-    ASSERT_TRUE(downgrade_store_to(directory_.path(), format));
-    EXPECT_EQ(inspected(directory_.path(), format), all_);
-    const OpenStore store(options_);
-    EXPECT_EQ(hashes_of(store.loaded), all_);
-    write_catalog(*store.storage).value();
-  }
-}
-
 TEST_F(CatalogTools, a_restore_keeps_the_catalog_and_gives_another_node_new_ids) {
   const OpenStore store(options_);
   std::string bytes;
@@ -294,8 +281,7 @@ TEST_F(CatalogTools, a_restore_keeps_the_catalog_and_gives_another_node_new_ids)
   const TempDirectory target;
   write_whole(target.file("backup"), bytes);
   const int descriptor = ::open(target.file("backup").c_str(), O_RDONLY | O_CLOEXEC);
-  const auto accept = [](const Backup&) { return Status(); };
-  const auto restored = restore_backup(descriptor, "backup", target.path(), "b", accept, go_on);
+  const auto restored = restore_backup(descriptor, "backup", target.path(), "b", go_on);
   ::close(descriptor);
   EXPECT_EQ(restored.value().spaces.size(), 30u);
   EXPECT_EQ(inspected(target.path(), 6), all_);

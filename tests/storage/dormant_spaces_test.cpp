@@ -323,18 +323,6 @@ TEST_F(DormantSpaces, spaces_that_a_peer_lacks_cost_nothing_until_it_opens_one) 
   EXPECT_EQ(bytes_sent.size(), 1U) << "only summaries";
 }
 
-TEST_F(DormantSpaces, an_earlier_release_is_sent_a_digest_of_each) {
-  configure({"a", "b"});
-  machines["b"].options.protocol_level = transport::ProtocolLevel::sorted_sets;
-  start("a");
-  create("a", 600);
-  ASSERT_TRUE(falls_asleep());
-  start("b");
-  ASSERT_TRUE(run_until([&] { return core("b").dormant_count() == 600; }));
-  EXPECT_EQ(read("b", "t599").root().reg("k").get(), Value(599));
-  EXPECT_FALSE(bytes_sent.contains("range"));
-}
-
 TEST_F(DormantSpaces, a_new_device_gets_the_dormant_spaces_that_its_rule_matches) {
   configure({"hub", "shop"});
   for (auto& [name, machine] : machines) {

@@ -378,7 +378,7 @@ TEST_F(HistoryWindow, asks_for_a_gap_after_a_long_pause_but_not_for_the_time_bef
   EXPECT_TRUE(joined.archive->holes(space).value().empty());
 }
 
-TEST_F(HistoryWindow, grows_linearly_with_replica_ids_and_can_be_downgraded) {
+TEST_F(HistoryWindow, grows_linearly_with_replica_ids) {
   constexpr std::uint64_t writers = 400;
   Member member(HistoryPolicy::window(milliseconds(10)));
   for (std::uint64_t i = 1; i <= writers; ++i) {
@@ -401,9 +401,6 @@ TEST_F(HistoryWindow, grows_linearly_with_replica_ids_and_can_be_downgraded) {
     return static_cast<std::size_t>(bytes.value());
   };
   EXPECT_LT(bytes_of_clocks(), 100 * writers);
-
-  ASSERT_TRUE(member.archive->downgrade().ok());
-  EXPECT_EQ(bytes_of_clocks(), left.size() * left.encoded().size());
 }
 
 // An event lists only the dependencies that have changed since its writer's previous event.

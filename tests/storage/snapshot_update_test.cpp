@@ -5,6 +5,7 @@
 #include "../node/readable_bytes.h"
 #include "../node/store_contents.h"
 #include "disks/sqlite_vfs.h"
+#include "older_formats.h"
 
 namespace rejoin::node::snapshot_update_test {
 
@@ -25,7 +26,6 @@ std::string key_of(std::uint64_t number) { return "key " + std::to_string(1'000'
 std::string noise(std::mt19937_64& random, std::size_t size) {
   std::string bytes(size, '\0');
   for (char& c : bytes) c = static_cast<char>(random());
-  if (has_removals(bytes)) bytes.front() = 'x';  // such a cell would convert the store to format 6
   return bytes;
 }
 
@@ -309,7 +309,7 @@ TEST(SnapshotUpdate, scrubbing_leaves_no_deleted_cell_in_the_database_or_a_journ
 std::map<std::string, std::string> files_of_format_3(Contents& model) {
   SqliteVfs disk;
   store_cells(on(disk), noisy_cells(200), model);
-  EXPECT_TRUE(sqlite::DiskStore::open(on(disk)).value()->downgrade(3));
+  sqlite::rewrite_in_format_3(database, disk.name());
   const std::string snapshot = disk.contents().at(database);
   const auto store = sqlite::DiskStore::open(on(disk)).value();
   const PersistBatch batch = checkpoint_of(noisy_cells(20, 2));
@@ -339,10 +339,10 @@ TEST(SnapshotMigration, survives_a_power_loss_at_any_moment) {
       disk.lose_power(static_cast<simulation::UnsyncedWrites>(policy), random);
       formats.insert(query(disk, "PRAGMA user_version"));
       ASSERT_EQ(contents_of(on(disk)).value(), model);
-      ASSERT_EQ(query(disk, "PRAGMA user_version"), 5);
+      ASSERT_EQ(query(disk, "PRAGMA user_version"), 6);
     }
   }
-  EXPECT_EQ(formats, (std::set<std::int64_t>{3, 5}));
+  EXPECT_EQ(formats, (std::set<std::int64_t>{3, 6}));
 }
 
 TEST(SnapshotMigration, waits_for_room_while_the_store_keeps_working) {
@@ -358,7 +358,7 @@ TEST(SnapshotMigration, waits_for_room_while_the_store_keeps_working) {
   const PersistBatch batch = checkpoint_of(noisy_cells(1000, 3));
   ASSERT_TRUE(store->write(batch));
   play(model, batch);
-  EXPECT_EQ(store->format(), 5);
+  EXPECT_EQ(store->format(), 6);
   EXPECT_EQ(contents_of(*store).value(), model);
 }
 

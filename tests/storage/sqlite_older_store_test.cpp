@@ -4,6 +4,7 @@
 
 #include "../node/store_contents.h"
 #include "disks/sqlite_vfs.h"
+#include "older_formats.h"
 #include "rejoin/crdt/codec.h"
 
 namespace rejoin::node {
@@ -44,8 +45,8 @@ OlderStore older_store(int format) {
       EXPECT_TRUE((*store)->write(batch).ok());
       play(out.contents, batch);
     }
-    EXPECT_TRUE((*store)->downgrade(sqlite::last_version_without_blocks).ok());
   }
+  sqlite::rewrite_in_format_3("/store/rejoin.db", disk.name());
   auto db = sqlite::Connection::open("/store/rejoin.db", SQLITE_OPEN_READWRITE, disk.name());
   const auto run = [&](const std::string& sql) {
     const Status status = (*db)->execute(sql.c_str());
@@ -162,41 +163,6 @@ TEST(SqliteOlderStore, survives_a_power_loss_at_any_moment_of_its_takeover) {
         ASSERT_TRUE(found.ok()) << found.error().to_string();
         ASSERT_EQ(*found, older.contents);
       }
-    }
-  }
-}
-
-TEST(SqliteOlderStore, survives_a_power_loss_at_any_moment_of_the_way_back) {
-  OlderStore older = older_store(2);
-  simulation::Random random(6);
-  simulation::SqliteVfs disk;
-  disk.replace_contents(older.closed);
-  std::map<std::string, std::string> killed;
-  {
-    auto store = sqlite::DiskStore::open(on(disk, "boot"));
-    ASSERT_TRUE((*store)->write(one_more(older.contents)).ok());
-    play(older.contents, one_more(older.contents));
-    killed = disk.contents();
-  }
-  bool is_back = false;
-  for (std::uint64_t stop_at = 1; !is_back; ++stop_at) {
-    ASSERT_LT(stop_at, 1000u);
-    for (int policy = 0; policy < simulation::unsynced_writes_policies; ++policy) {
-      SCOPED_TRACE("power lost at operation " + std::to_string(stop_at) + ", unsynced writes " +
-                   std::to_string(policy));
-      disk.replace_contents(killed);
-      disk.operations = 0;
-      disk.stop_at = stop_at;
-      if (auto store = sqlite::DiskStore::open(on(disk, "boot")))
-        is_back = (*store)->downgrade().ok();
-      disk.stop_at = 0;
-      disk.lose_power(static_cast<simulation::UnsyncedWrites>(policy), random);
-      auto store = sqlite::DiskStore::open(on(disk, "second boot"));
-      ASSERT_TRUE(store.ok()) << store.error().to_string();
-      ASSERT_TRUE(!is_back || (*store)->format() == 2);
-      auto found = contents_of(**store);
-      ASSERT_TRUE(found.ok()) << found.error().to_string();
-      ASSERT_EQ(*found, older.contents);
     }
   }
 }

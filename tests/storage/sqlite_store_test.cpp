@@ -13,6 +13,7 @@
 #include "../node/readable_bytes.h"
 #include "../node/store_contents.h"
 #include "disks/sqlite_vfs.h"
+#include "older_formats.h"
 
 namespace rejoin::node {
 namespace sqlite_store_test {
@@ -248,12 +249,12 @@ TEST(SqliteStore, older_format_is_read_and_becomes_the_present_one_with_the_next
     return version;
   };
   write_to(directory.path(), new_space("s"));
-  ASSERT_TRUE(open_or_fail(at(directory.path()))->downgrade().ok());
+  sqlite::rewrite_in_format_3(directory.file("rejoin.db"), sqlite3_vfs_find(nullptr)->zName);
   format("PRAGMA user_version=1");
   open_or_fail(at(directory.path()));
   EXPECT_EQ(format("PRAGMA user_version"), 1);
   write_to(directory.path(), one_record("s", "an event"));
-  EXPECT_EQ(format("PRAGMA user_version"), 5);
+  EXPECT_EQ(format("PRAGMA user_version"), 6);
   EXPECT_NE(open_or_fail(at(directory.path())), nullptr);
 }
 

@@ -95,13 +95,13 @@ TEST(HostileMessage, fields_mean_what_the_schema_says) {
 
 TEST(HostileMessage, another_version_is_named_whatever_else_it_says) {
   const auto future = decode_frame(spoilt([](wire::Envelope::Builder envelope) {
-    envelope.setProtocolVersion(2);
+    envelope.setProtocolVersion(1);
     envelope.setSender("");
   }));
   ASSERT_FALSE(future.ok());
   EXPECT_EQ(future.error().code, ErrorCode::unsupported_version);
-  EXPECT_THAT(future.error().message, HasSubstr("version 2,"));
-  EXPECT_THAT(future.error().message, HasSubstr("version 1;"));
+  EXPECT_THAT(future.error().message, HasSubstr("version 1,"));
+  EXPECT_THAT(future.error().message, HasSubstr("version 4;"));
   EXPECT_THAT(verdict([](auto envelope) { envelope.setProtocolVersion(0); }),
               HasSubstr("no protocol version"));
 }

@@ -137,7 +137,6 @@ TEST(Message, kinds_have_names) {
   EXPECT_STREQ(kind_name(Neighbour{}), "neighbour");
   EXPECT_STREQ(kind_name(Rumours{}), "rumours");
   EXPECT_STREQ(kind_name(WantHistory{}), "want_history");
-  EXPECT_STREQ(kind_name(WantParts{}), "want_parts");
   EXPECT_STREQ(kind_name(Copy{}), "copy");
   EXPECT_STREQ(kind_name(History{}), "history");
   EXPECT_STREQ(kind_name(Piece{}), "piece");
@@ -158,8 +157,8 @@ TEST(Message, names_are_short_plain_text) {
 
 // ---- Sizes: what idle and small talk costs ----
 
-// The budgets are the table of docs/internals/protocol.md, for names as long as these ("rejoin", "frankfurt",
-// a space "sessions"). Never raise one without asking what an idle node will cost.
+// The budgets are the table of docs/internals/protocol.md, for names as long as these ("rejoin",
+// "frankfurt", a space "sessions"). Never raise one without asking what an idle node will cost.
 TEST(Message, small_messages_are_small) {
   const std::string space = "sessions";
   Clock one;
@@ -172,21 +171,20 @@ TEST(Message, small_messages_are_small) {
   const Introduction self{
       .store = hash.high, .cluster = hash.low, .settled = true, .clock = 1'700'000'000'000};
   EXPECT_LE(size(Hello{.challenge = hash.low, .self = self}), 99u);
-  EXPECT_LE(size(Summary{.of_all = hash, .spaces = 3, .view = hash.low}), 96u);
-  EXPECT_LE(size(Summary{.of_all = hash, .spaces = 3, .view = hash.low, .life = hash.high}), 106u);
+  EXPECT_LE(size(Summary{.of_all = hash, .spaces = 3}), 88u);
+  EXPECT_LE(size(Summary{.of_all = hash, .spaces = 3, .life = hash.high}), 98u);
   EXPECT_LE(size(Neighbour{.step = Neighbour::Step::accept}), 70u);
   EXPECT_LE(size(Rumours{{{.member = "frankfurt", .number = 3, .life = Life::dead}}}), 90u);
-  EXPECT_LE(size(Digests{{{.space = space, .clock = hash, .state = hash}}, hash.low}), 132u);
+  EXPECT_LE(size(Digests{{{.space = space, .clock = hash, .state = hash}}}), 124u);
   EXPECT_LE(size(ClockReport{.space = space,
                              .applied = one,
                              .durable = one,
                              .state = hash,
                              .want_reply = false,
                              .gap = false,
-                             .view = hash.low,
                              .retired = hash,
                              .writer = one.begin()->first}),
-            200u);
+            192u);
   EXPECT_LE(size(Ack{.space = space, .durable = one}), 106u);
   EXPECT_LE(size(ChunkAck{.space = space, .transfer = 7, .received = 1 << 20}), 86u);
   // On a thin link they are many.

@@ -26,8 +26,7 @@ inline std::string to_text(const Message& message) {
     std::string operator()(const Hello& b) {
       std::string said =
           "challenge " + std::to_string(b.challenge) + ", answer " + std::to_string(b.answer);
-      if (b.takes_pieces) said += ", takes pieces";
-      said += ", level " + std::to_string(b.level);
+      if (b.takes_copies) said += ", takes copies";
       if (!b.self) return said;
       for (const std::uint64_t number : {b.self->store, b.self->cluster, b.self->copied}) {
         said += ' ' + std::to_string(number);
@@ -35,17 +34,14 @@ inline std::string to_text(const Message& message) {
       return said + (b.self->settled ? " settled" : "") + (b.self->owns_ids ? " owns" : "");
     }
     std::string operator()(const Summary& b) {
-      return b.of_all.to_string() + " of " + std::to_string(b.spaces) + ", view " +
-             std::to_string(b.view) + ", life " + std::to_string(b.life) + ", pause " +
-             std::to_string(b.pause.seconds) + (b.pause.is_idle ? ", idle" : "") +
-             (b.pause.is_metered ? ", metered" : "");
+      return b.of_all.to_string() + " of " + std::to_string(b.spaces) + ", life " +
+             std::to_string(b.life) + ", pause " + std::to_string(b.pause.seconds) +
+             (b.pause.is_idle ? ", idle" : "") + (b.pause.is_metered ? ", metered" : "");
     }
     std::string operator()(const Digests& b) {
-      return items(b.digests,
-                   [](const SpaceDigest& d) {
-                     return d.space + " at " + d.clock.to_string() + " is " + d.state.to_string();
-                   }) +
-             ", view " + std::to_string(b.view);
+      return items(b.digests, [](const SpaceDigest& d) {
+        return d.space + " at " + d.clock.to_string() + " is " + d.state.to_string();
+      });
     }
     std::string operator()(const Range& b) {
       return std::to_string(b.range.first) + '/' + std::to_string(b.range.depth) + ' ' +
@@ -56,9 +52,8 @@ inline std::string to_text(const Message& message) {
     std::string operator()(const ClockReport& b) {
       return b.space + ": " + b.applied.to_string() + ", durable " + b.durable.to_string() +
              ", is " + b.state.to_string() + (b.want_reply ? ", want reply" : "") +
-             (b.gap ? ", gap" : "") + ", view " + std::to_string(b.view) + ", leaves out " +
-             b.retired.to_string() + (b.puzzled ? ", puzzled" : "") + ", writes as " +
-             b.writer.to_string();
+             (b.gap ? ", gap" : "") + ", leaves out " + b.retired.to_string() +
+             (b.puzzled ? ", puzzled" : "") + ", writes as " + b.writer.to_string();
     }
     std::string operator()(const Events& b) {
       return b.space + ": " + items(b.events, [](const EventPtr& e) { return e->encoded(); });
@@ -100,12 +95,6 @@ inline std::string to_text(const Message& message) {
       return w.writer.to_string() + ":" + std::to_string(w.first) + ".." + std::to_string(w.last);
     }
     std::string operator()(const WantHistory& b) { return b.space + items(b.missing, range); }
-    std::string operator()(const WantParts& b) {
-      return b.space + " in " + std::to_string(b.partition.count) + " by " +
-             std::to_string(b.partition.depth) + items(b.parts, [](const WantParts::Part& part) {
-               return std::to_string(part.number) + "=" + std::to_string(part.hash);
-             });
-    }
     std::string operator()(const History& b) {
       return b.space + items(b.events, [](const EventPtr& event) { return event->encoded(); }) +
              items(b.lacking, range);
@@ -235,7 +224,6 @@ inline rc::Gen<transport::Body> body() {
   const auto rumour =
       rc::gen::construct<Rumour>(name(), rc::gen::inRange<std::uint64_t>(0, rumour_number_max),
                                  rc::gen::element(Life::alive, Life::suspected, Life::dead));
-  const auto level = rc::gen::arbitrary<std::uint8_t>();
   const auto range = rc::gen::apply(
       [](std::uint64_t position, std::uint8_t depth) {
         return SpaceRange{position & ~SpaceRange{0, depth}.last(), depth};
@@ -243,14 +231,13 @@ inline rc::Gen<transport::Body> body() {
       number, rc::gen::inRange<std::uint8_t>(0, SpaceRange::depth_max));
   return rc::gen::oneOf(
       as_body(rc::gen::construct<Hello>(number, number,
-                                        rc::gen::just(std::optional<Introduction>()), boolean,
-                                        boolean, boolean, boolean, level)),
+                                        rc::gen::just(std::optional<Introduction>()), boolean)),
       as_body(rc::gen::construct<Hello>(
           number, number,
           rc::gen::map(
               rc::gen::construct<Introduction>(number, number, boolean, boolean, number, number),
               [](const Introduction& self) { return std::optional(self); }),
-          boolean, boolean, boolean, boolean, level)),
+          boolean)),
       piece(),
       as_body(rc::gen::construct<Census>(
           name(), rc::gen::inRange<std::uint64_t>(0, census_number_max + 1), number,
@@ -263,10 +250,9 @@ inline rc::Gen<transport::Body> body() {
       as_body(rc::gen::construct<PieceAck>(
           number, number, rc::gen::inRange<std::uint64_t>(0, transport::message_bytes_max + 1))),
       as_body(rc::gen::construct<Summary>(
-          state_hash(), rc::gen::arbitrary<std::uint32_t>(), number, number,
+          state_hash(), rc::gen::arbitrary<std::uint32_t>(), number,
           rc::gen::construct<Pause>(rc::gen::arbitrary<std::uint16_t>(), boolean, boolean))),
-      as_body(rc::gen::construct<Digests>(rc::gen::container<std::vector<SpaceDigest>>(digest),
-                                          number)),
+      as_body(rc::gen::construct<Digests>(rc::gen::container<std::vector<SpaceDigest>>(digest))),
       as_body(rc::gen::construct<Range>(range, rc::gen::just(Range::Kind::request))),
       as_body(rc::gen::construct<Range>(
           range, rc::gen::just(Range::Kind::sums),
@@ -275,7 +261,7 @@ inline rc::Gen<transport::Body> body() {
                                         rc::gen::just(std::vector<StateHash>()),
                                         rc::gen::container<std::vector<SpaceDigest>>(digest))),
       as_body(rc::gen::construct<ClockReport>(name(), clock(), clock(), state_hash(), boolean,
-                                              boolean, number, state_hash(), boolean, replica())),
+                                              boolean, state_hash(), boolean, replica())),
       as_body(rc::gen::construct<Events>(name(), events)),
       as_body(rc::gen::construct<Ack>(name(), clock(),
                                       rc::gen::container<std::vector<ReplicaId>>(writer))),
@@ -308,11 +294,6 @@ inline rc::Gen<transport::Body> body() {
                            Attachment::Kind::kept),
           rc::gen::arbitrary<std::uint32_t>(), rc::gen::arbitrary<std::uint32_t>(),
           rc::gen::arbitrary<std::uint8_t>(), rc::gen::arbitrary<std::string>())),
-      as_body(rc::gen::construct<WantParts>(
-          name(), rc::gen::just(Partition{Partition::count_max, 3}),
-          rc::gen::nonEmpty(
-              rc::gen::container<std::vector<WantParts::Part>>(rc::gen::construct<WantParts::Part>(
-                  rc::gen::inRange<std::uint32_t>(0, Partition::count_max), number))))),
       as_body(rc::gen::construct<Reject>(
           rc::gen::map(rc::gen::inRange(0, 14), [](int code) { return ErrorCode(code); }),
           rc::gen::container<std::string>(rc::gen::inRange(' ', '~')))));

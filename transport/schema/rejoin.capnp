@@ -1,8 +1,7 @@
 # Everything that crosses the wire. What each message means, its sizes and its limits are in
 # docs/internals/protocol.md; the frame around an Envelope is described there too.
 #
-# Fields are only ever added, at the end, with a default that means what their absence meant before.
-# Anything else is a new protocol version.
+# A change that a node of the last release would misread needs a new protocol version.
 @0x926c3f697f8d90ca;
 
 using Cxx = import "/capnp/c++.capnp";
@@ -33,13 +32,12 @@ struct Envelope {
     wantHistory @18 :WantHistory;
     history @19 :History;
     introduction @20 :Introduction;
-    wantParts @21 :WantParts;
-    piece @22 :Piece;
-    pieceAck @23 :PieceAck;
-    census @24 :Census;
-    copy @25 :Copy;
-    attachment @26 :Attachment;
-    range @27 :Range;
+    piece @21 :Piece;
+    pieceAck @22 :PieceAck;
+    census @23 :Census;
+    copy @24 :Copy;
+    attachment @25 :Attachment;
+    range @26 :Range;
   }
 
   receiver @15 :UInt64;       # incarnation that it is meant for; 0 in a hello and a reject
@@ -52,11 +50,7 @@ struct Envelope {
 struct Hello {
   challenge @0 :UInt64;       # to be answered; 0: none
   answer @1 :UInt64;          # the challenge that this answers; 0: none
-  takesPieces @2 :Bool;       # the sender knows Piece and PieceAck
-  takesCensus @3 :Bool;       # and Census
-  takesCopies @4 :Bool;       # and Copy
-  takesAttachments @5 :Bool;  # and Attachment
-  level @6 :UInt8;            # its protocol level; 0 before release 0.3.0
+  takesCopies @2 :Bool;       # the sender has a store for the pages of a Copy
 }
 
 struct Introduction {
@@ -68,14 +62,10 @@ struct Introduction {
   settled @4 :Bool;           # they have been together for long
   ownsIds @5 :Bool;           # nobody else writes under its replica ids, as far as is known there
   copied @6 :UInt64;          # the receiver's disk, when somebody else has the same; 0: not known
-  takesPieces @7 :Bool;       # as in Hello
+  takesCopies @7 :Bool;       # as in Hello
   clock @8 :UInt64;           # what its wall clock shows, in ms since the Unix epoch; 0: not said
-  takesCensus @9 :Bool;       # as in Hello
-  nameInUse @10 :Bool;        # the sender knows another running process with the receiver's name
-  takesCopies @11 :Bool;      # as in Hello
-  terms @12 :Terms;           # only on a link of a leaf
-  takesAttachments @13 :Bool; # as in Hello
-  level @14 :UInt8;           # as in Hello
+  nameInUse @9 :Bool;         # the sender knows another running process with the receiver's name
+  terms @10 :Terms;           # only on a link of a leaf
 }
 
 struct Terms {
@@ -90,11 +80,10 @@ struct Summary {
   ofAllLow @0 :UInt64;
   ofAllHigh @1 :UInt64;
   spaces @2 :UInt32;
-  view @3 :UInt64;            # always 0, which makes earlier releases use stability rounds
-  life @4 :UInt64;            # hash of what it believes of who is alive
-  pauseSeconds @5 :UInt16;    # it offers to be silent for so long; 0: it does not
-  isIdle @6 :Bool;            # and will be, since it has the receiver's offer
-  isMetered @7 :Bool;         # bytes on this link cost money
+  life @3 :UInt64;            # hash of what it believes of who is alive
+  pauseSeconds @4 :UInt16;    # it offers to be silent for so long; 0: it does not
+  isIdle @5 :Bool;            # and will be, since it has the receiver's offer
+  isMetered @6 :Bool;         # bytes on this link cost money
 }
 
 struct SpaceDigest {
@@ -107,7 +96,6 @@ struct SpaceDigest {
 
 struct Digests {
   digests @0 :List(SpaceDigest);
-  view @1 :UInt64;            # as in Summary
 }
 
 struct Range {
@@ -126,12 +114,11 @@ struct ClockReport {
   stateHigh @4 :UInt64;
   wantReply @5 :Bool;         # requests a report, and the writes that the sender lacks
   gap @6 :Bool;               # the sender has buffered events whose predecessors are missing
-  view @7 :UInt64;            # as in Summary
-  retiredLow @8 :UInt64;      # hash of the retired ids that the clocks omit
-  retiredHigh @9 :UInt64;
-  puzzled @10 :Bool;          # the sender cannot infer which ids the receiver's last report omits
-  writer @11 :Data;           # 16 bytes: the sender's current replica id
-  currency @12 :Currency;     # only on a leaf's link, or to a node that adopts `stable`
+  retiredLow @7 :UInt64;      # hash of the retired ids that the clocks omit
+  retiredHigh @8 :UInt64;
+  puzzled @9 :Bool;           # the sender cannot infer which ids the receiver's last report omits
+  writer @10 :Data;           # 16 bytes: the sender's current replica id
+  currency @11 :Currency;     # only on a leaf's link, or to a node that adopts `stable`
 }
 
 struct Currency {
@@ -238,13 +225,6 @@ struct Census {
 struct WantHistory {
   space @0 :Text;
   missing @1 :Data;           # per range: a replica id (16 bytes), the first and last sequence (varints)
-}
-
-struct WantParts {            # sent only by releases before 0.3.0, and ignored
-  space @0 :Text;
-  count @1 :UInt32;           # number of parts of the state (docs/internals/formats.md)
-  depth @2 :UInt32;           # number of path steps that determine a cell's part
-  wanted @3 :Data;            # per part: its number (varint) and hash (8 bytes, little-endian)
 }
 
 struct Copy {

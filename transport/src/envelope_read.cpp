@@ -28,11 +28,7 @@ Result<Clock> clock_of(capnp::Data::Reader data) {
 Result<Body> read(wire::Hello::Reader in) {
   return Body(Hello{.challenge = in.getChallenge(),
                     .answer = in.getAnswer(),
-                    .takes_pieces = in.getTakesPieces(),
-                    .takes_census = in.getTakesCensus(),
-                    .takes_copies = in.getTakesCopies(),
-                    .takes_attachments = in.getTakesAttachments(),
-                    .level = in.getLevel()});
+                    .takes_copies = in.getTakesCopies()});
 }
 
 Result<Body> read(wire::Introduction::Reader in) {
@@ -48,18 +44,14 @@ Result<Body> read(wire::Introduction::Reader in) {
                            .clock = in.getClock(),
                            .name_in_use = in.getNameInUse(),
                            .terms = {terms.getRebases(), terms.getPatience(),
-                                     string_of(terms.getGrant()), string_of(terms.getContact()), string_of(terms.getReport())}},
-      .takes_pieces = in.getTakesPieces(),
-      .takes_census = in.getTakesCensus(),
-      .takes_copies = in.getTakesCopies(),
-      .takes_attachments = in.getTakesAttachments(),
-      .level = in.getLevel()});
+                                     string_of(terms.getGrant()), string_of(terms.getContact()),
+                                     string_of(terms.getReport())}},
+      .takes_copies = in.getTakesCopies()});
 }
 
 Result<Body> read(wire::Summary::Reader in) {
   return Body(Summary{.of_all = {.low = in.getOfAllLow(), .high = in.getOfAllHigh()},
                       .spaces = in.getSpaces(),
-                      .view = in.getView(),
                       .life = in.getLife(),
                       .pause = {in.getPauseSeconds(), in.getIsIdle(), in.getIsMetered()}});
 }
@@ -80,7 +72,7 @@ Result<std::vector<SpaceDigest>> digests_of(capnp::List<wire::SpaceDigest>::Read
 Result<Body> read(wire::Digests::Reader in) {
   auto digests = digests_of(in.getDigests());
   if (!digests) return std::move(digests).error();
-  return Body(Digests{.digests = *std::move(digests), .view = in.getView()});
+  return Body(Digests{.digests = *std::move(digests)});
 }
 
 Result<Body> read(wire::Range::Reader in) {
@@ -118,7 +110,6 @@ Result<Body> read(wire::ClockReport::Reader in) {
       .state = {.low = in.getStateLow(), .high = in.getStateHigh()},
       .want_reply = in.getWantReply(),
       .gap = in.getGap(),
-      .view = in.getView(),
       .retired = {.low = in.getRetiredLow(), .high = in.getRetiredHigh()},
       .puzzled = in.getPuzzled(),
       .writer = writer,
@@ -179,20 +170,6 @@ Result<Body> read(wire::History::Reader in) {
   return Body(History{.space = string_of(in.getSpace()),
                       .events = *std::move(events),
                       .lacking = *std::move(lacking)});
-}
-
-Result<Body> read(wire::WantParts::Reader in) {
-  const auto bytes = in.getWanted();
-  Reader wanted(std::string_view(reinterpret_cast<const char*>(bytes.begin()), bytes.size()));
-  WantParts want{
-      .space = string_of(in.getSpace()), .partition = {in.getCount(), in.getDepth()}, .parts = {}};
-  while (wanted.ok() && !wanted.at_end()) {
-    if (want.parts.size() == Partition::count_max) return malformed("requests too many parts");
-    const auto number = static_cast<std::uint32_t>(wanted.varint_at_most(Partition::count_max));
-    want.parts.push_back({number, wanted.fixed64()});
-  }
-  if (!wanted.ok()) return malformed("contains a list of requested parts that cannot be parsed");
-  return Body(std::move(want));
 }
 
 Result<Body> read(wire::Ack::Reader in) {
@@ -381,8 +358,6 @@ Result<Body> read(wire::Envelope::Body::Reader in) {
       return read(in.getWantHistory());
     case wire::Envelope::Body::INTRODUCTION:
       return read(in.getIntroduction());
-    case wire::Envelope::Body::WANT_PARTS:
-      return read(in.getWantParts());
     case wire::Envelope::Body::HISTORY:
       return read(in.getHistory());
     case wire::Envelope::Body::PIECE:

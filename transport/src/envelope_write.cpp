@@ -26,11 +26,7 @@ void write(const Hello& body, wire::Envelope::Body::Builder out) {
     introduction.setSettled(body.self->settled);
     introduction.setOwnsIds(body.self->owns_ids);
     introduction.setCopied(body.self->copied);
-    introduction.setTakesPieces(body.takes_pieces);
-    introduction.setTakesCensus(body.takes_census);
     introduction.setTakesCopies(body.takes_copies);
-    introduction.setTakesAttachments(body.takes_attachments);
-    introduction.setLevel(body.level);
     introduction.setClock(body.self->clock);
     introduction.setNameInUse(body.self->name_in_use);
     if (const Terms& from = body.self->terms; from != Terms()) {
@@ -46,11 +42,7 @@ void write(const Hello& body, wire::Envelope::Body::Builder out) {
   auto hello = out.initHello();
   hello.setChallenge(body.challenge);
   hello.setAnswer(body.answer);
-  hello.setTakesPieces(body.takes_pieces);
-  hello.setTakesCensus(body.takes_census);
   hello.setTakesCopies(body.takes_copies);
-  hello.setTakesAttachments(body.takes_attachments);
-  hello.setLevel(body.level);
 }
 
 void write(const Summary& body, wire::Envelope::Body::Builder out) {
@@ -58,7 +50,6 @@ void write(const Summary& body, wire::Envelope::Body::Builder out) {
   summary.setOfAllLow(body.of_all.low);
   summary.setOfAllHigh(body.of_all.high);
   summary.setSpaces(body.spaces);
-  summary.setView(body.view);
   summary.setLife(body.life);
   summary.setPauseSeconds(body.pause.seconds);
   summary.setIsIdle(body.pause.is_idle);
@@ -81,7 +72,6 @@ void write_digests(const std::vector<SpaceDigest>& all, Builder& message) {
 
 void write(const Digests& body, wire::Envelope::Body::Builder out) {
   auto message = out.initDigests();
-  message.setView(body.view);
   write_digests(body.digests, message);
 }
 
@@ -109,7 +99,6 @@ void write(const ClockReport& body, wire::Envelope::Body::Builder out) {
   report.setStateHigh(body.state.high);
   report.setWantReply(body.want_reply);
   report.setGap(body.gap);
-  report.setView(body.view);
   report.setRetiredLow(body.retired.low);
   report.setRetiredHigh(body.retired.high);
   report.setPuzzled(body.puzzled);
@@ -159,20 +148,6 @@ void write(const History& body, wire::Envelope::Body::Builder out) {
   message.setSpace(text_of(body.space));
   write_events(body.events, message);
   if (!body.lacking.empty()) message.setLacking(data_of(encode_missing(body.lacking)));
-}
-
-void write(const WantParts& body, wire::Envelope::Body::Builder out) {
-  auto message = out.initWantParts();
-  message.setSpace(text_of(body.space));
-  message.setCount(body.partition.count);
-  message.setDepth(body.partition.depth);
-  std::string bytes;
-  Writer wanted(bytes);
-  for (const WantParts::Part& part : body.parts) {
-    wanted.varint(part.number);
-    wanted.fixed64(part.hash);
-  }
-  message.setWanted(data_of(bytes));
 }
 
 void write(const Ack& body, wire::Envelope::Body::Builder out) {
@@ -332,8 +307,8 @@ std::size_t words_max(const Message& message) {
         if constexpr (requires { body.currency; }) words += 4 + clock(body.currency.stable);
         if constexpr (requires { body.self; }) {
           if (body.self) {
-            words +=
-                6 + text(body.self->terms.report.size()) + text(body.self->terms.grant.size()) + text(body.self->terms.contact.size());
+            words += 6 + text(body.self->terms.report.size()) +
+                     text(body.self->terms.grant.size()) + text(body.self->terms.contact.size());
           }
         }
         if constexpr (requires { body.enough; }) words += text(body.enough.size() * 16);

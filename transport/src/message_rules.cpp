@@ -11,10 +11,9 @@ namespace {
 
 // By alternative: names of bodies in the order of Body.
 constexpr const char* kind_names[] = {
-    "hello",   "summary",      "digests",    "clock_report", "events",        "ack",
-    "chunk",   "chunk_ack",    "reject",     "sketch",       "sketch_answer", "neighbour",
-    "rumours", "want_history", "history",    "want_parts",   "piece",         "piece_ack",
-    "census",  "copy",         "attachment", "range"};
+    "hello",     "summary", "digests",   "clock_report",  "events",    "ack",        "chunk",
+    "chunk_ack", "reject",  "sketch",    "sketch_answer", "neighbour", "rumours",    "want_history",
+    "history",   "piece",   "piece_ack", "census",        "copy",      "attachment", "range"};
 static_assert(std::size(kind_names) == std::variant_size_v<Body>);
 
 bool has_control_characters(std::string_view text) {
@@ -132,19 +131,6 @@ const char* broken(const WantHistory& body) {
 
 const char* broken(const History& body) {
   return body.events.size() > events_max ? "contains too many events" : broken_ranges(body.lacking);
-}
-
-const char* broken(const WantParts& body) {
-  if (body.parts.empty()) return "requests no parts";
-  const Partition& cut = body.partition;
-  if (cut.count > Partition::count_max || body.parts.size() > cut.count) {
-    return "requests a state split into too many parts";
-  }
-  if (cut.depth > limits::path_depth_max)
-    return "requests a state split below the maximum path depth";
-  const bool sound = std::all_of(body.parts.begin(), body.parts.end(),
-                                 [&](const auto& part) { return part.number < cut.count; });
-  return sound ? nullptr : "requests an invalid part";
 }
 
 const char* broken(const Piece& body) {

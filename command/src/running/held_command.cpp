@@ -37,7 +37,6 @@ Result<nlohmann::json> find_held(const HeldOptions& options) {
   std::int64_t matching = 0;
   for (;;) {
     auto page = client.call(request);
-    if (!page && is_unknown_field(page.error()) && request.erase("after") > 0) continue;
     if (!page) return page;
     for (nlohmann::json& write : objects_of(*page, "held")) {
       if (std::ssize(held) < options.limit) held.push_back(std::move(write));

@@ -62,8 +62,7 @@ int run_members(const MembersOptions& options) {
     std::cout << devices << " (see `rejoin devices list`)\n\n";
   }
   Table table({"member", "state", "", "region", "endpoint"});
-  const char* field = answer->contains("all_members") ? "all_members" : "members";  // an older node
-  for (const json& member : objects_of(*answer, field)) {
+  for (const json& member : objects_of(*answer, "all_members")) {
     table.add({text_of(member, "name"), text_of(member, "life"),
                flag_of(member, "neighbour") ? "neighbour" : "", text_of(member, "region"),
                flag_of(member, "leaf") ? "(leaf)" : text_of(member, "endpoint")});

@@ -17,7 +17,6 @@ constexpr std::size_t suggested_spaces_max = 20;
 Result<std::vector<std::string>> names_of_spaces(node::AdminClient& client) {
   auto answer = ask_page(client, "spaces", {.limit = suggested_spaces_max});
   if (!answer) return answer.error();
-  cut_to_limit(*answer, suggested_spaces_max);
   std::vector<std::string> names;
   for (const nlohmann::json& space : objects_of(*answer, "spaces")) {
     const std::string name = text_of(space, "name");

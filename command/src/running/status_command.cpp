@@ -198,7 +198,6 @@ int run_status(const StatusOptions& options) {
   auto status = options.space.empty() ? ask_page(*client, "status", options.page)
                                       : status_of_space(*client, options.space);
   if (!status) return fail(status.error());
-  cut_to_limit(*status, options.page.limit);
   if (options.as_json) {
     std::cout << status->dump(2) << std::endl;
   } else {

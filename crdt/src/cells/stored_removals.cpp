@@ -10,7 +10,7 @@ namespace rejoin {
 
 namespace {
 
-// No varint begins like this, so earlier releases reject the cell.
+// No varint begins like this, so it differs from the start of any other cell.
 constexpr std::string_view removals_mark("\x81\0", 2);
 
 }  // namespace

@@ -159,15 +159,11 @@ void take_dirty(Store& store, const std::function<void(Document::StoredCell)>& s
   });
 }
 
-std::string_view cell_without_removals(std::string_view bytes) {
-  if (!has_removals(bytes)) return bytes;
-  bytes = without_removals(bytes);
-  const bool is_vacant = bytes.find_first_not_of('\0') == std::string_view::npos;
-  return is_vacant ? std::string_view() : bytes;
-}
-
-std::string_view cell_for_earlier_release(std::string_view key, std::string_view bytes) {
-  bytes = cell_without_removals(bytes);
+std::string_view cell_without_garbage_state(std::string_view key, std::string_view bytes) {
+  if (has_removals(bytes)) {
+    bytes = without_removals(bytes);
+    if (bytes.find_first_not_of('\0') == std::string_view::npos) return {};
+  }
   std::vector<Step> steps;
   if (!decode_stored_key(key, steps) || steps.empty()) return bytes;
   if (!may_have_pins(steps.back().type)) return bytes;
@@ -201,29 +197,6 @@ std::string header_of(const Store& store) {
     StoredRemoval{removal->dot, removal->clock, removal->keep_self}.encode(out);
   }
   return bytes;
-}
-
-Result<std::string> header_for_earlier_release(std::string_view header, const StoredCells& cells) {
-  Writers writers{ReplicaId()};
-  Reader in(header);
-  REJOIN_TRY(read_writers(writers, in));
-  std::string bytes(header.substr(0, in.position()));
-  std::uint64_t count = in.varint();
-  std::string records(in.raw(in.remaining()));
-  Writer added(records);
-  for (const auto& [key, cell] : cells) {
-    std::vector<StoredRemoval> removals;
-    if (!decode_removals(cell, writers.size(), removals)) {
-      return make_error(ErrorCode::corrupt, "stored cell cannot be parsed");
-    }
-    for (const StoredRemoval& removal : removals) {
-      added.bytes(key);
-      removal.encode(added);
-    }
-    count += removals.size();
-  }
-  Writer(bytes).varint(count);
-  return bytes + records;
 }
 
 Status load_writers(Store& store, std::string_view header) {

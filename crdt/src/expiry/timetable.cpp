@@ -275,7 +275,7 @@ Status Timetable::forget(const Path& path, bool below_alone, bool has_removed) {
   }
   if (mirror != no_node) {
     const bool name_stays = below_alone || !expiries_.named(path).empty();
-    const bool keeps = store_.writes.are_replicas_upgraded();
+    const bool keeps = !store_.writes.removes_expiries_at_once;
     for (const NodeIndex map : mirrors_below(mirror)) {
       const bool is_below = map != mirror && path.type() == Type::map;
       if (!is_below && name_stays) continue;

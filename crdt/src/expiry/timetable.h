@@ -38,8 +38,8 @@ class Timetable : StoreWorker {
   // Removes a record, and what has expired by it.
   Status collect(NodeIndex record);
   // What was at a path, or below it alone, was removed on purpose: so are its expiries and copies.
-  // If all replicas are upgraded, the expiries stay for a while (removal_marks.h). `has_removed` is
-  // false if nothing was there.
+  // The expiries stay for a while (removal_marks.h). `has_removed` is false if
+  // nothing was there.
   Status forget(const Path& path, bool below_alone, bool has_removed = true);
 
  private:

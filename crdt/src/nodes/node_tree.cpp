@@ -175,7 +175,6 @@ NodeIndex NodeTree::new_node(NodeIndex parent, Type type, const Value& key, cons
   n.key = key;
   if (is_counter(type)) n.cell.emplace<CounterEntries>();
   had_bounded_counter_ |= type == Type::bounded_counter;
-  had_sorted_set_ |= type == Type::counter && node(parent).type == Type::sorted_set;
   if (parent != no_node) {
     Node& p = node(parent);
     n.next_sibling = p.first_child;

@@ -38,8 +38,7 @@ class NodeTree {
   std::size_t memory_bytes() const;
   // Whether it has had a bounded counter since it was created or loaded.
   bool had_bounded_counter() const { return had_bounded_counter_; }
-  bool had_sorted_set() const { return had_sorted_set_; }  // with a member, in memory
-  NodePool& pool() { return pool_; }                       // which packs what nobody looks at
+  NodePool& pool() { return pool_; }  // which packs what nobody looks at
 
   // -- paging --
   void set_loader(ChildLoader* loader) { loader_ = loader; }
@@ -143,7 +142,6 @@ class NodeTree {
   std::size_t table_used_ = 0;
   std::vector<NodeIndex> doomed_;
   bool had_bounded_counter_ = false;
-  bool had_sorted_set_ = false;
   ChildLoader* loader_ = nullptr;
   std::uint32_t generation_min_ = 0;
   std::uint32_t generation_max_ = 0;

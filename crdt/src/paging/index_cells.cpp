@@ -57,17 +57,6 @@ bool is_index_key(std::string_view key) {
   return key.starts_with('\0');
 }
 
-bool is_unknown_to_earlier_release(std::string_view key, std::string_view bytes) {
-  if (is_segment_key(key) || (has_removals(bytes) && !is_index_key(key))) return true;
-  if (!key.ends_with('\0') || key.starts_with('\0')) return false;
-  auto type = Type::map;
-  while (const std::size_t length = step_length(key)) {
-    type = static_cast<Type>(key.front());
-    key.remove_prefix(length);
-  }
-  return !key.empty() && type != Type::map;  // the summary of a set
-}
-
 std::string key_after(std::string prefix) {
   while (prefix.back() == '\xff') prefix.pop_back();
   prefix.back() = static_cast<char>(static_cast<std::uint8_t>(prefix.back()) + 1);

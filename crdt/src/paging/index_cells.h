@@ -80,8 +80,7 @@ struct RootSummary {
   std::uint64_t link = 0;            // a hash of all entries so far
   EntryRange garbage = {};
 
-  // Release 0.2.0 does not maintain an index of expiries. The other hash makes it rebuild the
-  // index.
+  // The seed of the hash records whether the index includes the expiries.
   static StateHash hash_of(std::string_view header, bool indexes_expiries) {
     return indexes_expiries ? hash_bytes(header, 1) : hash_bytes(header);
   }

@@ -12,7 +12,7 @@ namespace rejoin {
 
 namespace {
 
-// No varint begins like this, so release 0.2.0 answers with the first page of a complete copy.
+// No varint begins like this, so it differs from every position in a complete copy.
 constexpr std::string_view partial_copy_mark = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff";
 
 }  // namespace

@@ -89,7 +89,7 @@ const char* to_string(HeldWrite::Reason reason) {
 
 Result<NodeIndex> begin_held_write(Store& store, const Path& path, HeldWrite::Reason reason,
                                    const std::string& node, const std::string& id) {
-  // Release 0.2.0 must be able to list and erase it, and knows no later reason.
+  // The reasons of a repair are stored in a trailing field.
   const HeldWrite::Reason known = std::min(reason, HeldWrite::Reason::element_removed);
   std::string about;
   Writer out(about);

@@ -15,7 +15,6 @@
 #include "expiry/copy.h"
 #include "expiry/timetable.h"
 #include "rebase/holding.h"
-#include "rebase/reinsertions.h"
 #include "rebase/split_writes.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/paging.h"
@@ -87,13 +86,14 @@ class Rebase::Impl : StoreWorker {
     return joined;
   }
 
-  Result<std::size_t> restore(const std::string& node, std::chrono::milliseconds shared_for) {
+  Result<std::size_t> restore(const std::string& node) {
     const Expiries::Suspension as_held(store_.expiries);
+    store_.writes.removes_expiries_at_once = true;  // of the entries that are held
     node_ = node;
     held_ = committed_.held;
     is_restored_ = false;
     SplitWrites writes(store_, committed_.steps);
-    if (has_joined_) REJOIN_TRY(settle_writes(shared_for, writes));
+    if (has_joined_) REJOIN_TRY(settle_writes(writes));
     is_restored_ = !writes.has_skipped();
     if (is_restored_) return held_;
     committed_ = {writes.done(), held_};
@@ -105,35 +105,20 @@ class Rebase::Impl : StoreWorker {
  private:
   void note_unsent(const std::map<Path, NodeIndex>& unsent) {
     const Expiries::Suspension as_held(store_.expiries);
-    const std::vector<Sequence> known = writers_.dense(known_);
-    const Reinsertions reinserted(store_);
     std::set<Path> expiring;
-    for (const auto& [path, cell] : unsent) {
-      note_expiring_entries(path, cell, expiring);
-      with_existing_sequence(tree_.node(cell), [&](const auto& sequence) {
-        sequence.load_where([&](const SegmentSummary& stub) {
-          const ElementCounts& counts = stub.outline.counts;
-          return counts.live < counts.total && stub.has_write_beyond(known);
-        });
-      });
-    }
+    for (const auto& [path, cell] : unsent) note_expiring_entries(path, cell, expiring);
     std::erase_if(expiring, [&](const Path& entry) { return !has_known_part(entry); });
     // Nothing is loaded from here on, so a failure has noted nothing.
     expiring_.merge(expiring);
     for (const auto& [path, cell] : unsent) {
-      note_removals(path, cell, known, reinserted);
       note_writes_in_elements(path, cell);
       const Node& node = tree_.node(cell);
       if (node.type == Type::element && tree_.removal_wins(node)) set_elements_.push_back(path);
     }
   }
 
-  Status settle_writes(std::chrono::milliseconds shared_for, SplitWrites& writes) {
-    Status done = writes.offer([&] { return remove_reinserted(); });
-    if (done && shared_for.count() > 0) {
-      done = writes.offer([&] { return Reinsertions::forget_older_than(store_, shared_for); });
-    }
-    if (done) done = writes.offer([&] { return repeat_winning_removals(); });
+  Status settle_writes(SplitWrites& writes) {
+    Status done = writes.offer([&] { return repeat_winning_removals(); });
     std::ranges::sort(joining_.stale_parts, {}, [](const DeltaJoiner::StalePart& part) {
       return std::tie(part.counter, part.replica);
     });
@@ -227,48 +212,6 @@ class Rebase::Impl : StoreWorker {
       if (Status removed = remove_cells(store_, cell); !removed) return removed;
     }
     return Timetable(store_).forget(entry, false);
-  }
-
-  // ---- Elements that were removed here, and that a replica of 0.2.0 has inserted again ----
-
-  void note_removals(const Path& path, NodeIndex cell, const std::vector<Sequence>& known,
-                     const Reinsertions& reinserted) {
-    with_existing_sequence(tree_.node(cell), [&](const auto& sequence) {
-      sequence.removals().for_each_since(known, [&](ReplicaIndex, const SequenceRemoval& removal) {
-        Dot element = writers_.to_dot({removal.first().replica, removal.first().sequence});
-        for (std::uint64_t i = 0; i < removal.count; ++i, ++element.sequence) {
-          // Otherwise a rebase has removed it.
-          if (!reinserted.includes(element)) removed_[path].push_back(element);
-        }
-      });
-    });
-  }
-
-  Status remove_reinserted() {
-    const Reinsertions reinserted(store_);
-    for (const auto& [path, elements] : removed_) {
-      for (const Dot& element : elements) {
-        for (const Dot& copy : reinserted.copies_of(element)) {
-          const NodeIndex sequence = tree_.find(path);
-          if (sequence == no_node) continue;
-          REJOIN_TRY(remove_element(sequence, copy));
-        }
-      }
-    }
-    return {};
-  }
-
-  Status remove_element(NodeIndex sequence, const Dot& element) {
-    store_.writes.settle();
-    std::optional<std::size_t> index;
-    with_existing_sequence(tree_.node(sequence), [&](const auto& elements) {
-      const auto standing = elements.standing(writers_.to_element(element));
-      if (standing && standing->live) index = standing->live_before;
-    });
-    if (!index) return {};
-    REJOIN_TRY(store_.writes.check_writable(sequence));
-    store_.writes.sequence_remove(sequence, *index, 1);
-    return {};
   }
 
   // ---- Remove-wins sets ----
@@ -403,8 +346,7 @@ class Rebase::Impl : StoreWorker {
   Clock known_;              // to the upstream replica, with its retired ids
   std::set<Path> expiring_;  // entries that have both unsent writes and known parts
   std::vector<Origin> in_elements_;
-  std::map<Path, std::vector<Dot>> removed_;  // by sequence
-  std::vector<Path> set_elements_;            // of remove-wins sets
+  std::vector<Path> set_elements_;  // of remove-wins sets
   DeltaJoiner::Rebasing joining_;
   // Of the stale parts of counters that are not below maps alone.
   std::map<std::pair<Path, ReplicaId>, nlohmann::json> unplaced_amounts_;
@@ -440,9 +382,8 @@ bool Rebase::is_restored() const { return impl_->is_restored(); }
 
 Result<Applied> Rebase::join() { return impl_->join(); }
 
-Result<std::size_t> Rebase::restore(Transaction& /*transaction*/, const std::string& node,
-                                    std::chrono::milliseconds shared_for) {
-  return impl_->restore(node, shared_for);
+Result<std::size_t> Rebase::restore(Transaction& /*transaction*/, const std::string& node) {
+  return impl_->restore(node);
 }
 
 }  // namespace rejoin

@@ -10,7 +10,7 @@ namespace rejoin {
 
 namespace {
 
-// No varint begins like this, so earlier releases reject the cell.
+// No varint begins like this, so it differs from the start of any other cell.
 constexpr std::string_view directory_mark("\x80\0", 2);
 constexpr std::size_t segment_suffix_bytes = 10;  // a zero, the number, and an `s`
 constexpr std::uint64_t summarized_count_max = std::uint64_t{1} << 48;

@@ -34,13 +34,6 @@ Status CounterRef::add(std::int64_t amount) {
 Status CounterRef::set(std::int64_t value) {
   Result<std::uint32_t> i = writable();
   if (!i.ok()) return i.error();
-  if (store_->writes.as_first_release) {
-    std::int64_t difference = 0;
-    if (!__builtin_sub_overflow(value, this->value(), &difference)) return add(difference);
-    return make_error(ErrorCode::out_of_range,
-                      "a single change to a counter must fit in 64 bits (signed)",
-                      store_->tree.path_of(*i).to_string());
-  }
   const NodeIndex base = store_->tree.find_or_create_child(*i, Type::reg, Value(set_to));
   if (Status status = store_->writes.check_writable(base); !status.ok()) return status;
   store_->writes.counter_reset(*i);

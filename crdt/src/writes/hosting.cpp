@@ -31,37 +31,8 @@ std::vector<Written> writes_so_far(Transaction& transaction) {
   return ViewAccess::store(transaction.root())->writes.so_far();
 }
 
-void write_as_first_release(Transaction& transaction) {
-  ViewAccess::store(transaction.root())->writes.as_first_release = true;
-}
-
-void guard_sorted_sets(Transaction& transaction, std::function<Status()> check) {
-  ViewAccess::store(transaction.root())->writes.check_new_sorted_set = std::move(check);
-}
-
-void set_upgrade_check(Transaction& transaction, std::function<bool()> check) {
-  ViewAccess::store(transaction.root())->writes.upgrade_check = std::move(check);
-}
-
-bool are_replicas_upgraded(const MapRef& map) {
-  return ViewAccess::store(map)->writes.are_replicas_upgraded();
-}
-
-void list_retired_ids_if(Transaction& transaction, std::function<bool()> is_needed) {
-  ViewAccess::store(transaction.root())->writes.must_list_retired = std::move(is_needed);
-}
-
-bool had_sorted_set(const Document& document) {
-  return ViewAccess::store(document.root())->tree.had_sorted_set();
-}
-
-std::optional<Path> find_sorted_set(const Document& document) {
-  const NodeTree& tree = ViewAccess::store(document.root())->tree;
-  std::optional<Path> found;
-  tree.for_each([&](NodeIndex index) {
-    if (!found && tree.node(index).type == Type::sorted_set) found = tree.path_of(index);
-  });
-  return found;
+void remove_expiries_at_once(Transaction& transaction) {
+  ViewAccess::store(transaction.root())->writes.removes_expiries_at_once = true;
 }
 
 bool may_hold_rights(const Document& document) {

@@ -78,12 +78,6 @@ Status LocalWrites::check_writable(NodeIndex index) const {
                         tree_.path_of(tree_.node(i).parent).to_string());
     }
     if (tree_.node(i).live > 0) break;
-    if (tree_.node(i).type == Type::sorted_set && check_new_sorted_set) {
-      if (Status supported = check_new_sorted_set(); !supported) {
-        return make_error(supported.error().code, supported.error().message,
-                          tree_.path_of(i).to_string());
-      }
-    }
     if (key.is_string() && !is_valid_utf8(key.as_string())) {
       return make_error(ErrorCode::invalid_argument, "a name is not valid UTF-8; use bytes",
                         tree_.path_of(tree_.node(i).parent).to_string());
@@ -256,24 +250,17 @@ void LocalWrites::counter_reset(NodeIndex index, std::optional<ReplicaIndex> onl
   cells_.add_touch(index, {writers_.own(), sequence});
 }
 
-// Retired ids are listed only if they have something to remove, the event has named them, or an
-// earlier release needs them.
+// Retired ids are listed only if they have something to remove, or the event has named them.
 Clock LocalWrites::removal_clock(NodeIndex index, bool keep_self) {
   Clock clock = writers_.clock();
   if (writers_[writers_.own()].clock > 0)
     clock.set(writers_.self(), writers_[writers_.own()].clock);
   if (!writers_.retired().empty()) {
-    const bool lists_all = must_list_retired && must_list_retired();
-    must_list_retired = [lists_all] { return lists_all; };
-    const auto has_data = [&](ReplicaIndex r) {
-      return !writers_[r].index.empty() || (store_.pager && store_.pager->unindexed(r) > 0);
-    };
     const std::vector<Sequence> firsts = first_removable_writes(tree_, writers_, index, keep_self);
     for (ReplicaIndex r = 0; r < writers_.size(); ++r) {
       const KnownWriter& writer = writers_[r];
       if (!writer.retired) continue;
-      if (firsts[r] != 0 || (lists_all && has_data(r)) ||
-          !may_omit(writer.id, writers_.retired(), writers_.floors.forgotten)) {
+      if (firsts[r] != 0 || !may_omit(writer.id, writers_.retired(), writers_.floors.forgotten)) {
         clock.set(writer.id, writer.clock);
       }
     }

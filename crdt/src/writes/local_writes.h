@@ -44,13 +44,9 @@ class LocalWrites {
   void end();  // with nothing written
   std::size_t size() const;
   std::size_t encoded_bytes() const;  // of the effects so far, except for waiting text
-  HybridTime time() const;  // of the open one
+  HybridTime time() const;            // of the open one
   std::vector<Written> so_far();
-  bool as_first_release = false;                 // of the open one (hosting.h)
-  std::function<Status()> check_new_sorted_set;  // likewise; may be empty
-  std::function<bool()> must_list_retired;       // likewise
-  std::function<bool()> upgrade_check;           // likewise
-  bool are_replicas_upgraded() const { return upgrade_check && upgrade_check(); }
+  bool removes_expiries_at_once = false;  // of the open one (hosting.h)
   // Of the next write; waiting edits take theirs first.
   Dot next_dot() {
     settle();

@@ -14,10 +14,7 @@ void LocalWrites::begin(TransactionOptions options) {
   undo_.open();
   memos_.begin_transaction();
   event_->clear();
-  as_first_release = false;
-  check_new_sorted_set = nullptr;
-  must_list_retired = nullptr;
-  upgrade_check = nullptr;
+  removes_expiries_at_once = false;
   event_->options = std::move(options);
   event_->first = writers_[writers_.own()].clock + 1;
   (void)savepoint();

@@ -243,16 +243,6 @@ std::vector<std::string> remarks_of(Runtime& runtime) {
     out.push_back("HTTP and Redis requests are refused until a peer has filled these spaces: " +
                   listed({spaces.begin(), spaces.end()}));
   }
-  if (const auto earlier = runtime.core().ask(&Core::earlier_peers); !earlier.empty()) {
-    out.push_back("an earlier release is running on " + listed({earlier.begin(), earlier.end()}) +
-                  ", and cannot replicate with this one; upgrade it");
-  }
-  if (const auto stalled = runtime.core().ask(&Core::members_stalled_by_sorted_sets);
-      !stalled.empty()) {
-    out.push_back("sorted sets are in use, but not supported by " +
-                  listed({stalled.begin(), stalled.end()}) +
-                  ": until it is upgraded, it receives no writes of a space that contains one");
-  }
   return out;
 }
 

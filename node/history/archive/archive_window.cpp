@@ -172,23 +172,6 @@ std::optional<HistoryStart> Archive::start(const std::string& space) const {
   return HistoryStart{known->states.front().clock, known->states.front().time};
 }
 
-Status Archive::join_sequences() {
-  const std::lock_guard guard(mutex_);
-  REJOIN_TRY(file_->connection->execute("PRAGMA synchronous=FULL;BEGIN IMMEDIATE"));
-  const Status joined = file_->states->join_sequences();
-  const Status ended = file_->connection->execute(joined ? "COMMIT" : "ROLLBACK");
-  return joined ? ended : joined;
-}
-
-Status Archive::downgrade() {
-  const std::lock_guard guard(mutex_);
-  return file_->connection->execute(
-      "PRAGMA synchronous=FULL;"
-      "UPDATE cuts SET unseen = (SELECT clock FROM writers JOIN spaces ON spaces.id = writers.space"
-      " JOIN states ON states.space = spaces.id AND number = begins WHERE writers.id = cuts.writer)"
-      " WHERE unseen IS NULL");
-}
-
 // ---- Checkpoints of the storage ----
 
 Archive::Checkpoint Archive::wanted_checkpoint(const std::string& space, HybridTime now) const {

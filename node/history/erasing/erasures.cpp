@@ -96,7 +96,7 @@ Result<std::string> ask_to_erase(Transaction& transaction, const std::string& sp
   Clock version = known;
   version.advance(dot);
   const Step& last = path.steps().back();
-  set_upgrade_check(transaction, nullptr);  // a kept expiry would retain the name
+  remove_expiries_at_once(transaction);  // a kept expiry would retain the name
   MapRef parent = transaction.root().at(path.parent());
   if (auto removed = parent.remove(last.key.as_string(), last.type); !removed) {
     return removed.error();

@@ -4,7 +4,6 @@
 
 #include "redis/protocol/command_error.h"
 #include "redis/protocol/numbers.h"
-#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/types/float_counter.h"
 
 namespace rejoin::node::redis {
@@ -113,11 +112,11 @@ Status raise_scalar(MapRef map, std::string_view name, const std::optional<Scala
   if (!from) from = parse_total(format_decimal(parse_long_double(text).value_or(0)));
   const std::optional<FixedDecimal> to = parse_total(sum);
   const bool is_counted = has_kind(before, Scalar::Kind::float_counter);
-  if (!from || !to || !(*to - *from).is_in_range() || !(is_counted || are_replicas_upgraded(map))) {
+  if (!from || !to || !(*to - *from).is_in_range()) {
     return write_scalar(map, name, before, sum);
   }
   FloatCounterRef counter(map.map(name));
-  // An earlier release leaves the float counter behind when it removes a field.
+  // A float counter may be left over from a field that was removed or overwritten.
   if (!is_counted && (before || counter.exists())) REJOIN_TRY(set_total(map, name, *from));
   REJOIN_TRY(counter.add(*to - *from));
   return map.reg(name).set(Value::bytes(sum));

@@ -18,9 +18,9 @@ std::optional<std::int64_t> integer_of(const Value& value);
 
 // If a name has a register and a counter, the register is shown.
 //
-// Each write to a float counter also stores the new total in the register, which is all that
-// earlier releases read. It stores that text as bytes, unlike any other command. The float counter
-// is shown only while the register has such a value, so it can be overwritten by any release.
+// Each write to a float counter also stores the new total in the register, as bytes, unlike any
+// other command. The float counter is shown only while the register has such a value, so any write
+// to the register replaces it.
 struct Scalar {
   enum class Kind : std::uint8_t { plain, counter, float_counter };
   Value value;

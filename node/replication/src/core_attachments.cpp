@@ -7,7 +7,7 @@ namespace rejoin::node {
 
 namespace {
 bool can_exchange_attachments(const Peer* peer) {
-  return peer != nullptr && peer->alive && peer->policy.takes_attachments;
+  return peer != nullptr && peer->alive && peer->policy.primary;
 }
 }  // namespace
 

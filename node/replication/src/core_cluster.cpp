@@ -22,7 +22,7 @@ std::vector<std::string> blocking_members(const Part& node, const NodeView& view
     const bool is_away =
         is_missed ? node.now() - members.liveness.since(member) >= node.options().member_away_after
                   : !members.has_overlay() && view.peers.is_away(peer);
-    if (member == node.options().name || !is_away) continue;
+    if (member == node.options().name || !is_away || view.peers.awaits_upgrade(member)) continue;
     const auto waits_for_it = [&](const auto& space) {
       return space->replica.kind == Replica::Kind::user &&
              (driver.ask(*space, collection::is_held_up_by, member) ||
@@ -31,6 +31,22 @@ std::vector<std::string> blocking_members(const Part& node, const NodeView& view
     if (std::ranges::any_of(catalog.all(), waits_for_it)) names.push_back(member);
   }
   return names;
+}
+
+// Empty unless a node has been refused for its protocol version within the last minute.
+std::string describe_other_protocols(const Part& node, const PeerTable& peers) {
+  constexpr std::size_t names_max = 5;
+  std::string names;
+  std::size_t count = 0;
+  for (const auto& [name, refused_at] : peers.other_protocols) {
+    if (node.now() - refused_at > std::chrono::minutes(1) || ++count > names_max) continue;
+    names.append(count > 1 ? ", '" : "'").append(name).append("'");
+  }
+  if (count == 0) return {};
+  if (count > names_max) names += " and " + std::to_string(count - names_max) + " more";
+  return "refused " + names + " for another protocol version than " +
+         std::to_string(transport::protocol_version) +
+         "; writes on both sides will merge when all nodes run the same release";
 }
 
 bool has_unsent_writes(const Replica& replica, const PeerTable& peers) {
@@ -165,23 +181,10 @@ std::vector<std::string> Core::peer_problems(Now now) const {
   return problems;
 }
 
-std::vector<std::string> Core::earlier_peers() const {
-  std::vector<std::string> names;
-  for (const Peer& peer : impl_->peers.all()) {
-    if (peer.identity.is_too_old) names.push_back(peer.name);
-  }
-  return names;
-}
-
-std::vector<std::string> Core::members_stalled_by_sorted_sets() const {
-  const auto has_one = [](const auto& space) { return had_sorted_set(space->replica.document()); };
-  if (std::ranges::none_of(impl_->catalog.all(), has_one)) return {};
-  const std::set<std::string> names = commits::earlier_members(impl_->view);
-  return {names.begin(), names.end()};
-}
-
 std::vector<std::string> Core::remarks() const {
   std::vector<std::string> texts = impl_->recovery.remarks();
+  if (std::string refused = describe_other_protocols(impl_->node, impl_->peers); !refused.empty())
+    texts.push_back(std::move(refused));
   std::ranges::move(impl_->identities.refused_members(), std::back_inserter(texts));
   for (const std::string& name : impl_->devices.known_names()) {
     const Status site = impl_->devices.check_site(options().devices, name);

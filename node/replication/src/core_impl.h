@@ -100,12 +100,13 @@ struct Core::Impl {
   DebtLedger debt_ledger{catalog, debts, opener};
   LocalHeldWrites local_held{context, catalog, opener};
   RangeWalk walk{context, {catalog, dormancy, dormant, driver, leases, log, peers, sender}};
-  AntiEntropy anti_entropy{
-      context,
-      {catalog, dormant, driver, hubs, leases, log, members, opener, peers, sender, slots, waker, walk}};
+  AntiEntropy anti_entropy{context,
+                           {catalog, dormant, driver, hubs, leases, log, members, opener, peers,
+                            sender, slots, waker, walk}};
   Batches batches{context, {agenda, anti_entropy, catalog, dormancy, dormant, driver, leases, log}};
   Removals removals{context,
-                    {agenda, catalog, devices, dormant, driver, held, loads, local_held, log, members, opener, peers, sender, waker}};
+                    {agenda, catalog, devices, dormant, driver, held, loads, local_held, log,
+                     members, opener, peers, sender, waker}};
   Succession succession{context, {catalog, dormant, driver, members, peers, restore_wait}};
 
   // links/
@@ -123,7 +124,8 @@ struct Core::Impl {
   RareSpaces rare{context, catalog, members, peers};
   Neighbours neighbours{context, {gossip, links, members, peers, rare, sender}};
   NeighbourSearch search{context, {gossip, members, neighbours, peers, rare}};
-  Uplink uplink{context, {catalog, hellos, links, members, neighbours, opener, peers, removals, reporter}};
+  Uplink uplink{context,
+                {catalog, hellos, links, members, neighbours, opener, peers, removals, reporter}};
   Membership membership{context,
                         {anti_entropy, catalog, devices, dormant, driver, links, members,
                          neighbours, opener, peers, rare, sender, succession, timekeeper}};
@@ -135,17 +137,17 @@ struct Core::Impl {
   Departure departure{context, {catalog, dormancy, dormant, members, membership, peers, search}};
 
   // Routing
-  EffectRouter router{{catalog, clocks, debt_ledger, driver, gossip, held, links, local_held, log,
+  EffectRouter router{{catalog, debt_ledger, driver, gossip, held, links, local_held, log,
                        membership, opener, peers, rare, registry, removals, succession}};
-  Inbox inbox{context,
-              {admission, anti_entropy, catalog,  clocks,  dormant, driver,     gossip,     handshake,
-               hellos, leases,   links,        loads,    members, membership, neighbours, opener,
-               peers,     rare,         removals, sender,  slots,      uplink,     waker}};
-  Scheduler scheduler{
-      context, {absences, agenda,  catalog,    devices,    dormancy, driver,     gossip, hub_settings,
-                links,    log,     members,    membership, neighbours, peers,    rare,   recovery,
-                registry, removals, router,    search,     sender,   slots,      succession,
-                uplink,   walk}};
+  Inbox inbox{context, {admission, anti_entropy, catalog,    clocks, dormant, driver,
+                        gossip,    handshake,    hellos,     leases, links,   loads,
+                        members,   membership,   neighbours, opener, peers,   rare,
+                        removals,  sender,       slots,      uplink, waker}};
+  Scheduler scheduler{context,
+                      {absences,     agenda,     catalog,  devices,  dormancy,   driver,     gossip,
+                       hub_settings, links,      log,      members,  membership, neighbours, peers,
+                       rare,         recovery,   registry, removals, router,     search,     sender,
+                       slots,        succession, uplink,   walk}};
 };
 
 }  // namespace rejoin::node

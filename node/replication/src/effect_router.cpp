@@ -50,9 +50,6 @@ void EffectRouter::route(OpenSpace& space, const cluster_effect::Any& effect) {
           },
           [&](const HoldLocally& held) { uses_.local_held.add(replica.name, held); },
           [&](const BalancesRead& read) { uses_.debts.update(replica.name, read.balances); },
-          [&](const EventTime& time) {
-            uses_.clocks.note_event_time(uses_.peers.at(time.peer), time.base);
-          },
       },
       effect);
 }

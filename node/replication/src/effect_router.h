@@ -6,7 +6,6 @@
 #include "catalog/removals.h"
 #include "cluster/membership.h"
 #include "cluster/registry.h"
-#include "links/wall_clocks.h"
 
 namespace rejoin::node {
 
@@ -14,7 +13,6 @@ class EffectRouter {
  public:
   struct Uses {
     Catalog& catalog;
-    WallClocks& clocks;
     DebtLedger& debts;
     Driver& driver;
     Gossip& gossip;

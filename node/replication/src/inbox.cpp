@@ -70,6 +70,7 @@ const char* Inbox::receive(const std::string& from, Result<transport::Message>& 
     return kind;
   }
   if (decoded.error().code == ErrorCode::unsupported_version) {
+    uses_.peers.note_other_protocol(from);
     uses_.hellos.reject(from, transport::process_of_other_version, ErrorCode::unsupported_version,
                         decoded.error().message);
   } else {
@@ -123,9 +124,6 @@ void Inbox::take(const std::string& from, transport::Message& message) {
     return uses_.neighbours.on_message(peer, *neighbour);
   if (peer.is(Standing::none)) return uses_.neighbours.tell_parted(peer);
   if (peer.is_asked()) uses_.neighbours.accept(peer);  // its acceptance was lost
-  if (!options().takes_attachments && std::holds_alternative<transport::Attachment>(body)) {
-    return malformed(from, "", "its message kind is not one that this node advertised");
-  }
   note_heard(peer);
   const std::string* name = space_named_in(body);
   OpenSpace* space = name != nullptr ? uses_.catalog.find_for(peer, *name) : nullptr;
@@ -156,6 +154,7 @@ void Inbox::deliver(Peer& peer, transport::Body& body) {
 }
 
 void Inbox::on_hello(const Peer& from, std::uint64_t sender, const transport::Hello& hello) {
+  uses_.peers.other_protocols.erase(from.name);
   const auto [peer, has_answered] = uses_.handshake.on_hello(from, sender, hello);
   if (peer == nullptr) return;
   const bool is_believed = hello.self && peer->policy.trusted;
@@ -201,54 +200,53 @@ void Inbox::dispatch(const Peer& peer, transport::Body& body) {
   const auto run = [&](OpenSpace* space, const auto& input, auto& message, auto... more) {
     if (space != nullptr) uses_.driver.run(*space, input, peer, message, more...);
   };
-  std::visit(
-      Overloaded{
-          [&](const transport::Summary& m) {
-            if (m.life != uses_.members.liveness_hash()) uses_.gossip.send_all(peer);
-            uses_.anti_entropy.on_summary(peer, m);
-          },
-          [&](const transport::Digests& m) {
-            uses_.anti_entropy.on_digests(peer, m.digests);
-            for (const std::string& name : uses_.anti_entropy.take_absences())
-              uses_.rare.note_absence(name);
-          },
-          [&](const transport::Range& m) { uses_.anti_entropy.on_range(peer, m); },
-          [&](const transport::ClockReport& m) { on_report(peer, m); },
-          [&](transport::Events& m) {
-            if (OpenSpace* space = find_or_decline(peer, m.space))
-              uses_.loads.on_events(*space, peer, m);
-          },
-          [&](const transport::Ack& m) { run(find(m), push::on_ack, m); },
-          [&](transport::Chunk& m) {
-            run(find_or_decline(peer, m.space), machine::on_chunk, m,
-                uses_.slots.may_buffer(peer, m.bytes.size()));
-          },
-          [&](const transport::ChunkAck& m) { run(find(m), transfers::on_chunk_ack, m); },
-          [&](const transport::Sketch& m) {
-            run(find_or_decline(peer, m.space), machine::on_sketch, m);
-          },
-          [&](const transport::SketchAnswer& m) {
-            run(find_or_decline(peer, m.space), reconciliation::on_answer, m);
-          },
-          [&](transport::Census& m) { run(find(m), rounds::on_tally, m); },
-          [&](const transport::Copy& m) { on_copy(peer, m); },
-          [&](const transport::Rumours& m) { uses_.gossip.on_rumours(peer, m); },
-          [&](transport::WantHistory& m) { on_history(peer, m); },
-          [&](transport::History& m) { on_history(peer, m); },
-          [&](transport::Attachment& m) {
-            if (peer.policy.primary && find(m)) attachments_.push_back({peer.name, std::move(m)});
-          },
-          [&](transport::Piece& m) {
-            if (auto whole = uses_.sender.on_piece(peer, m)) take(std::string(peer.name), *whole);
-          },
-          [&](const transport::PieceAck& m) { uses_.sender.on_piece_ack(peer, m); },
-          // Release 0.2.0 asks for parts of a state that it also gets whole from another peer.
-          [](const transport::WantParts&) {},
-          [](const transport::Neighbour&) {},
-          [](const transport::Hello&) {},
-          [](const transport::Reject&) {},
-      },
-      body);
+  std::visit(Overloaded{
+                 [&](const transport::Summary& m) {
+                   if (m.life != uses_.members.liveness_hash()) uses_.gossip.send_all(peer);
+                   uses_.anti_entropy.on_summary(peer, m);
+                 },
+                 [&](const transport::Digests& m) {
+                   uses_.anti_entropy.on_digests(peer, m.digests);
+                   for (const std::string& name : uses_.anti_entropy.take_absences())
+                     uses_.rare.note_absence(name);
+                 },
+                 [&](const transport::Range& m) { uses_.anti_entropy.on_range(peer, m); },
+                 [&](const transport::ClockReport& m) { on_report(peer, m); },
+                 [&](transport::Events& m) {
+                   if (OpenSpace* space = find_or_decline(peer, m.space))
+                     uses_.loads.on_events(*space, peer, m);
+                 },
+                 [&](const transport::Ack& m) { run(find(m), push::on_ack, m); },
+                 [&](transport::Chunk& m) {
+                   run(find_or_decline(peer, m.space), machine::on_chunk, m,
+                       uses_.slots.may_buffer(peer, m.bytes.size()));
+                 },
+                 [&](const transport::ChunkAck& m) { run(find(m), transfers::on_chunk_ack, m); },
+                 [&](const transport::Sketch& m) {
+                   run(find_or_decline(peer, m.space), machine::on_sketch, m);
+                 },
+                 [&](const transport::SketchAnswer& m) {
+                   run(find_or_decline(peer, m.space), reconciliation::on_answer, m);
+                 },
+                 [&](transport::Census& m) { run(find(m), rounds::on_tally, m); },
+                 [&](const transport::Copy& m) { on_copy(peer, m); },
+                 [&](const transport::Rumours& m) { uses_.gossip.on_rumours(peer, m); },
+                 [&](transport::WantHistory& m) { on_history(peer, m); },
+                 [&](transport::History& m) { on_history(peer, m); },
+                 [&](transport::Attachment& m) {
+                   if (peer.policy.primary && find(m))
+                     attachments_.push_back({peer.name, std::move(m)});
+                 },
+                 [&](transport::Piece& m) {
+                   if (auto whole = uses_.sender.on_piece(peer, m))
+                     take(std::string(peer.name), *whole);
+                 },
+                 [&](const transport::PieceAck& m) { uses_.sender.on_piece_ack(peer, m); },
+                 [](const transport::Neighbour&) {},
+                 [](const transport::Hello&) {},
+                 [](const transport::Reject&) {},
+             },
+             body);
 }
 
 void Inbox::on_report(const Peer& peer, const transport::ClockReport& message) {

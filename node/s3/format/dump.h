@@ -44,7 +44,7 @@ class DumpHash {
   std::unique_ptr<XXH3_state_s, void (*)(XXH3_state_s*)> state_;
 };
 
-// Verifies and dumps pinned files. It sets `about.spaces`, `about.bytes` and `about.can_rebase`.
+// Verifies and dumps pinned files. It sets `about.spaces` and `about.bytes`.
 Result<DumpSummary> write_dump(const std::string& directory, const std::vector<StoreFile>& files,
                                Differ& out, Backup& about, const TransferHooks& hooks);
 

@@ -100,7 +100,6 @@ class StoreDumper final : public sqlite::ScanVisitor {
 
   Status space(const sqlite::SpaceRow& row) override {
     backup::describe_space(row.name, about_);
-    needs_format_6_ |= row.name == catalog_space;
     Writer out = begin(RowKind::space, row.id);
     out.bytes(row.name);
     out.replica(row.replica);
@@ -110,7 +109,6 @@ class StoreDumper final : public sqlite::ScanVisitor {
     return rows_.end();
   }
   Status cell(std::int64_t space, std::string_view key, std::string_view bytes) override {
-    needs_format_6_ |= is_unknown_to_earlier_release(key, bytes);
     Writer out = begin(RowKind::cell, space);
     rows_.key += key;
     out.bytes(key);
@@ -124,7 +122,6 @@ class StoreDumper final : public sqlite::ScanVisitor {
     out.raw(bytes);
     return rows_.end();
   }
-  bool needs_format_6() const { return needs_format_6_; }
 
  private:
   Writer begin(RowKind kind, std::int64_t space) {
@@ -136,7 +133,6 @@ class StoreDumper final : public sqlite::ScanVisitor {
 
   RowSink& rows_;
   Backup& about_;
-  bool needs_format_6_ = false;
   std::map<std::int64_t, std::int64_t> records_;
 };
 
@@ -299,9 +295,7 @@ Result<DumpSummary> write_dump(const std::string& directory, const std::vector<S
   rows.begin(RowKind::end);
   if (status) status = rows.end();
   if (!status) return std::move(status).error();
-  DumpSummary summary = rows.summary(*position);
-  summary.needs_format_6 = store.needs_format_6();
-  return summary;
+  return rows.summary(*position);
 }
 
 }  // namespace rejoin::node::s3

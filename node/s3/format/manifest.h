@@ -42,7 +42,6 @@ struct DumpSummary {
   std::uint64_t bytes = 0;
   std::string hash;  // of its rows
   sqlite::Position position;
-  bool needs_format_6 = false;
 };
 
 struct Manifest {

@@ -20,7 +20,7 @@ struct SpaceQuery {
   std::function<bool(const std::string&)> is_visible = {};  // may hide a few more
 };
 
-// The limit of a request without paging fields. Clients of release 0.2.0 expect all spaces.
+// The limit of a request without paging fields.
 std::size_t unpaged_limit(const NodeHandle& node);
 // Reads the fields of declared::space_page.
 SpaceQuery space_query(const Request& request);

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "rejoin/crdt/hosting.h"
-
 namespace rejoin::node::sqlite {
 
 Result<std::unique_ptr<SnapshotWriter>> SnapshotWriter::open(sqlite3_vfs* vfs,
@@ -11,7 +9,7 @@ Result<std::unique_ptr<SnapshotWriter>> SnapshotWriter::open(sqlite3_vfs* vfs,
                                                              Position position,
                                                              const Layout& layout) {
   std::unique_ptr<SnapshotWriter> writer(new SnapshotWriter(vfs, path));
-  Status status = writer->create(layout.format);
+  Status status = writer->create();
   if (status) status = writer->prepare(position, layout);
   if (!status) return std::move(status).error();
   return writer;
@@ -26,11 +24,10 @@ void SnapshotWriter::close() {
   rows_ = RowWriter();
   written_.reset();
   blocks_.reset();
-  put_cell_ = Statement();
   connection_.reset();
 }
 
-Status SnapshotWriter::create(std::int64_t format) {
+Status SnapshotWriter::create() {
   if (auto status = remove_file(vfs_, written_path()); !status.ok()) return status;
   {
     auto file = File::open_to_write(vfs_, written_path());  // with its permissions
@@ -46,10 +43,10 @@ Status SnapshotWriter::create(std::int64_t format) {
       "PRAGMA locking_mode=EXCLUSIVE;PRAGMA journal_mode=OFF;PRAGMA synchronous=OFF;"
       "PRAGMA temp_store=MEMORY;";
   sql += use_sequential_cache;
-  if (has_blocks(format)) sql += "PRAGMA auto_vacuum=FULL;";  // an update returns freed pages
+  sql += "PRAGMA auto_vacuum=FULL;";  // an update returns freed pages
   sql += "BEGIN IMMEDIATE;PRAGMA application_id=" + std::to_string(application_id) + ";";
-  sql += "PRAGMA user_version=" + std::to_string(format) + ";";
-  for (const char* table : schema_of(format)) sql += std::string(table) + ";";
+  sql += "PRAGMA user_version=" + std::to_string(format_version) + ";";
+  for (const char* table : schema_of(format_version)) sql += std::string(table) + ";";
   return connection_->execute(sql.c_str());
 }
 
@@ -61,9 +58,6 @@ Status SnapshotWriter::prepare(Position position, const Layout& layout) {
   auto written = RowReader::prepare(*connection_);
   if (!written) return std::move(written).error();
   written_ = *std::move(written);
-  if (!has_blocks(layout.format)) {
-    return connection_->prepare_all({{&put_cell_, "INSERT INTO cells VALUES(?, ?, ?, ?)"}});
-  }
   auto blocks = BlockWriter::prepare(*connection_, layout.block_bytes);
   if (!blocks) return std::move(blocks).error();
   blocks_ = *std::move(blocks);
@@ -79,9 +73,10 @@ Status SnapshotWriter::space(const SpaceRow& row) {
 
 // Completes the rows of the spaces before `space`. Each space has at least one block.
 Status SnapshotWriter::move_to(std::int64_t space) {
+  REJOIN_ASSERT(blocks_.has_value());
   while (current_.id < space) {
     if (current_.id != 0) {
-      if (auto status = blocks_ ? blocks_->end_run({}) : Status(); !status) return status;
+      if (auto status = blocks_->end_run({}); !status) return status;
       if (auto status = rows_.put_space(current_); !status) return status;
     }
     REJOIN_ASSERT(written_.has_value());
@@ -92,7 +87,7 @@ Status SnapshotWriter::move_to(std::int64_t space) {
     current_ = *std::move(row);
     rows_.root().spaces.remove(current_.checksum());
     current_.cells = {};
-    if (blocks_) blocks_->begin_run(current_, {});
+    blocks_->begin_run(current_, {});
   }
   return {};
 }
@@ -100,11 +95,8 @@ Status SnapshotWriter::move_to(std::int64_t space) {
 Status SnapshotWriter::cell(std::int64_t space, std::string_view key, std::string_view bytes) {
   if (on_cell) on_cell();
   if (auto status = move_to(space); !status) return status;
-  if (blocks_) return blocks_->add(key, bytes);
-  bytes = cell_for_earlier_release(key, bytes);
-  const std::int64_t checksum = cell_checksum(space, key, bytes);
-  current_.cells.add(checksum);
-  return put_cell_.bind(1, space).bind_blob(2, key).bind(3, checksum).bind_blob(4, bytes).run();
+  REJOIN_ASSERT(blocks_.has_value());
+  return blocks_->add(key, bytes);
 }
 
 Status SnapshotWriter::record(std::int64_t space, RecordKind kind, std::string_view bytes) {

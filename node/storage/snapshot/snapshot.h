@@ -39,7 +39,7 @@ class SnapshotWriter : public ScanVisitor {
 
  private:
   SnapshotWriter(sqlite3_vfs* vfs, std::string path) : vfs_(vfs), path_(std::move(path)) {}
-  Status create(std::int64_t format);
+  Status create();
   Status prepare(Position position, const Layout& layout);
   Status move_to(std::int64_t space);
   void close();
@@ -50,7 +50,6 @@ class SnapshotWriter : public ScanVisitor {
   std::unique_ptr<Connection> connection_;
   RowWriter rows_;
   std::optional<BlockWriter> blocks_;
-  Statement put_cell_;  // instead of blocks, for a downgrade
   std::optional<RowReader> written_;
   SpaceRow current_;  // the space whose cells are being written; id 0 before the first
   std::map<std::int64_t, std::string> records_;

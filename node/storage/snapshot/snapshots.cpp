@@ -10,7 +10,6 @@
 #include "rejoin/transport/blocked_signals.h"
 #include "storage/changes.h"
 #include "storage/disk_store.h"
-#include "storage/snapshot/earlier_release.h"
 #include "storage/snapshot/snapshot.h"
 #include "storage/snapshot/update.h"
 
@@ -31,33 +30,25 @@ constexpr std::size_t block_bytes_min = 256;
 constexpr std::size_t blocks_per_snapshot_min = 64;  // that its commits would fill
 
 Status replace_snapshot(sqlite3_vfs* vfs, const std::string& path, const FoundCommits& found,
-                        const Layout& layout, bool is_downgrade,
-                        const std::function<void()>& on_cell) {
+                        const Layout& layout, const std::function<void()>& on_cell) {
   auto connection = open_without_journal(vfs, path);
   if (!connection.ok()) return std::move(connection).error();
   if (Status set = (*connection)->execute(use_sequential_cache); !set) return set;
   auto writer = SnapshotWriter::open(vfs, path, found.last, layout);
   if (!writer.ok()) return std::move(writer).error();
   (*writer)->on_cell = on_cell;
-  const bool is_paged = has_blocks(layout.format) && !is_downgrade;
-  RemovalCollector removals;
-  UnpagedVisitor collector(removals);
-  if (!is_paged) REJOIN_TRY(scan_changed(**connection, found, collector));
-  CellConverter converter(**writer, removals);
-  UnpagedVisitor unpaged(converter);
-  ScanVisitor& visitor = is_paged ? static_cast<ScanVisitor&>(**writer) : unpaged;
-  const Status status = scan_changed(**connection, found, visitor);
+  const Status status = scan_changed(**connection, found, **writer);
   connection->reset();
   return status.ok() ? (*writer)->finish() : status;
 }
 
 }  // namespace
 
-DiskStore::SnapshotJob DiskStore::next_snapshot(std::int64_t format) const {
+DiskStore::SnapshotJob DiskStore::next_snapshot() const {
   const std::size_t block_bytes = std::clamp(options_.vacuum_bytes_min / blocks_per_snapshot_min,
                                              block_bytes_min, block_bytes_max);
   return {.until = last_,
-          .layout = {format, options_.log_row_bytes_max, block_bytes},
+          .layout = {options_.log_row_bytes_max, block_bytes},
           .replaced_bytes_max = options_.vacuum_bytes_min,
           .reader = reader_};
 }
@@ -70,10 +61,8 @@ Result<std::uint64_t> DiskStore::write_snapshot(const std::string& directory, sq
   const auto apply = [&](Connection& connection, const LetReadersIn& let_in) {
     return apply_commits(directory, vfs, job, connection, let_in, updated_bytes);
   };
-  // With a catalog, spaces are loaded under the node's lock, which must not wait for an fsync.
-  Status status = job.layout.format == catalog_format_version
-                      ? reader->connections().with_deferred_writes(apply)
-                      : reader->connections().with_database(apply);
+  // Spaces are loaded under the node's lock, which must not wait for an fsync.
+  Status status = reader->connections().with_deferred_writes(apply);
   if (status && job.reader) status = reader->end_snapshot(job.until.commits);
   if (!status) return std::move(status).error();
   return updated_bytes;
@@ -109,8 +98,7 @@ Status DiskStore::apply_commits(const std::string& directory, sqlite3_vfs* vfs,
   let_readers_in([&] {
     status = read_commits();
     if (status && !is_in_place)
-      status = replace_snapshot(vfs, connection.path(), found, job.layout, job.is_downgrade,
-                                job.on_cell);
+      status = replace_snapshot(vfs, connection.path(), found, job.layout, job.on_cell);
   });
   if (!status || !is_in_place) return status;
   const auto updated =
@@ -211,7 +199,7 @@ void DiskStore::end_snapshot(bool wait) {
   if (!outcome.ok()) note(outcome.error());
   if (outcome.ok()) {
     snapshot_commits_ = snapshot_until_.commits;
-    format_ = wanted_format();
+    format_ = format_version;
     updated_bytes_ = *outcome;
   } else if (outcome.error().code == ErrorCode::corrupt) {
     damage_ = outcome.error();
@@ -229,7 +217,7 @@ Status DiskStore::write_snapshot_now(const SnapshotJob& job) {
   const auto written = write_snapshot(options_.directory, vfs_, job);
   if (!written.ok()) return written.error();
   snapshot_commits_ = last_.commits;
-  format_ = job.layout.format;
+  format_ = format_version;
   return {};
 }
 

@@ -23,8 +23,8 @@ Result<std::unique_ptr<Connection>> open_without_journal(sqlite3_vfs* vfs, const
 using LetReadersIn = std::function<void(const std::function<void()>& work)>;
 
 // Atomic, and durable on success. `until` is the last commit in `changes`. It reads and verifies
-// only the rows that it replaces, and in format 5 all spaces. It converts format 5 to format 6 if
-// `layout` asks for that. Returns the bytes written to the database file.
+// only the rows that it replaces, and in format 5 all spaces. It converts format 5 to format 6.
+// Returns the bytes written to the database file.
 Result<std::uint64_t> update_snapshot(sqlite3_vfs* vfs, Connection& connection,
                                       const Changes& changes, Position until, const Layout& layout,
                                       const LetReadersIn& let_readers_in);

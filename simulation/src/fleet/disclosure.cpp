@@ -30,7 +30,7 @@ class DisclosureCheck {
     const auto visible = std::ranges::count_if(
         sender_.core().spaces(), [&](const auto& space) { return is_visible(space); });
     if (std::cmp_greater(summary.spaces, visible)) return "a summary of other spaces";
-    return summary.view == 0 && summary.life == 0 ? "" : "a summary of the members";
+    return summary.life == 0 ? "" : "a summary of the members";
   }
 
   std::string operator()(const transport::Digests& message) const {

@@ -55,15 +55,13 @@ class Forger {
   }
 
   transport::Body read() {
-    switch (random_.below(5)) {
+    switch (random_.below(4)) {
       case 0:
         return transport::Digests{{{space_, hash_bytes("clock"), hash_bytes("state")}}};
       case 1:
         return transport::WantHistory{space_, {{copy_.self(), 1, 1}}};
       case 2:
         return transport::Copy{space_, transport::Copy::Kind::request};
-      case 3:
-        return transport::WantParts{space_, {1, 1}, {{0, 0}}};
       default:
         return transport::ClockReport{space_, {}, {}, {}, true};
     }
@@ -115,7 +113,7 @@ class Forger {
                                        .copied = store,
                                        .clock = target_.local_now().wall_millis + day_millis,
                                        .terms = {true, 1, everything.encoded(), "sim://forged"}};
-    return transport::Hello{1, 0, self, true, true, true};
+    return transport::Hello{1, 0, self, true};
   }
 
  private:

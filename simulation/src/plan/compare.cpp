@@ -64,14 +64,11 @@ std::vector<std::pair<Figure, Figure>> headlines(const Study& study) {
       {Figure{way + " while connected, median"}, percentile_of(delays.connected, 50)},
       {Figure{way + " while connected, 99%"}, percentile_of(delays.connected, 99)},
       {Figure{way + " while connected, slowest"}, percentile_of(delays.connected, 100)},
-      {{.text = way + " including outages, 99%", .name = way + " with cuts, 99%"},
-       percentile_of(delays.all, 99)},
+      {Figure{way + " including outages, 99%"}, percentile_of(delays.all, 99)},
       {Figure{"busiest day" + at}, Figure::size(study.most_bytes_a_day(nodes).first)},
-      {{.text = "slowest convergence after an outage", .name = "slowest agreement after a cut"},
-       percentile_of(mended, 100)},
+      {Figure{"slowest convergence after an outage"}, percentile_of(mended, 100)},
       {Figure{"acknowledged commits lost"}, Figure::count(lost)},
-      {{.text = "writes that won due to clock skew", .name = "writes that won by a wrong clock"},
-       Figure::count(clock_wins)},
+      {Figure{"writes that won due to clock skew"}, Figure::count(clock_wins)},
       {Figure{"disk" + at}, Figure::size(static_cast<double>(most.disk))},
       {Figure{"memory" + at}, Figure::size(static_cast<double>(most.memory))}};
   for (const Goal& goal : study.scenario.deployment->goals) {

@@ -15,10 +15,8 @@ void sort_down_by(Sheet& sheet, std::size_t column) {
 }  // namespace
 
 Section ask_cuts(const Study& study) {
-  const Figure outcomes[] = {{.text = "not converged", .name = "never agreed"},
-                             {.text = "converged", .name = "agreed"},
-                             {.text = "still partitioned", .name = "still cut off"},
-                             {.text = "partitioned again", .name = "cut off again"}};
+  const Figure outcomes[] = {Figure{"not converged"}, Figure{"converged"},
+                             Figure{"still partitioned"}, Figure{"partitioned again"}};
   Sheet sheet{"cuts",
               "All outages, slowest convergence first",
               {{"seed", "seed"},
@@ -178,11 +176,11 @@ Section ask_clocks(const Study& study) {
                 names[furthest.second] +
                 ". Clocks only decide between concurrent writes to a register (last-writer-wins).");
   section.answers.push_back(
-      writes == 0 ? "No register was written."
-                  : "Of " + count_text(writes, "register write") + ", " +
-                        std::to_string(concurrent) +
-                        " had a concurrent write. Writes that were actually earlier superseded " +
-                        std::to_string(wrong) + " of them.");
+      writes == 0
+          ? "No register was written."
+          : "Of " + count_text(writes, "register write") + ", " + std::to_string(concurrent) +
+                " had a concurrent write. Writes that were actually earlier superseded " +
+                std::to_string(wrong) + " of them.");
   return section;
 }
 

@@ -19,7 +19,6 @@ std::string dumped(const Tree& tree, int indent = -1) {
 }
 
 Tree value_of(const Figure& figure) {
-  if (!figure.name.empty()) return figure.name;
   if (!figure.number) return figure.text.empty() ? Tree() : Tree(figure.text);
   const double number = *figure.number;
   return number == std::round(number) ? Tree(std::llround(number)) : Tree(number);
@@ -73,7 +72,7 @@ std::string as_text(const Findings& findings) {
 // RFC 4180. No spreadsheet takes a name for a formula.
 std::string as_csv(const Figure& figure) {
   if (figure.number) return dumped(value_of(figure));
-  const std::string& value = figure.name.empty() ? figure.text : figure.name;
+  const std::string& value = figure.text;
   std::string text = value.find_first_of("=+-@\t\r") == 0 ? "'" : "";
   for (const char c : value) text.append(c == '"' ? 2 : 1, c);
   return text.find_first_of(",\"\r\n") == std::string::npos ? text : '"' + text + '"';

@@ -12,7 +12,6 @@ namespace rejoin::simulation {
 struct Figure {
   std::string text;                   // for people; empty: there is none
   std::optional<double> number = {};  // for programs: seconds, bytes, a count
-  std::string name = {};              // for programs: a stable value that replaces the text
 
   static Figure time(Duration time);
   static Figure moment(Duration at);

@@ -20,7 +20,6 @@ inline constexpr CoreCounter counter_names[] = {
     {"deltas sent", &node::CoreCounters::deltas_sent},
     {"deltas joined", &node::CoreCounters::deltas_joined},
     {"comparisons", &node::CoreCounters::comparisons},
-    {"parts from others", &node::CoreCounters::parts_from_others},
     {"transfers abandoned", &node::CoreCounters::transfers_abandoned},
     {"certificate checks", &node::CoreCounters::certificate_checks},
     {"divergences", &node::CoreCounters::divergences},

@@ -76,11 +76,9 @@ constexpr const char* run_states[] = {
     "sites cut off",
     "sites switched off",
     "slow loads",
-    "sorted set writes rejected",
     "sorted set writes",
     "spaces deleted",
     "spaces found at peers",
-    "starts of the first release",
     "starts refused by the disk",
     "states checked by the oracle",
     "states damaged",
@@ -135,8 +133,6 @@ std::vector<std::string> missed(const Scenario& scenario, const RunResult& total
   const Coverage reached = coverage(total);
   std::vector<std::string> names;
   for (const auto& name : scenario.expects) {
-    // Scenarios of release 0.2.0 may expect states of a mechanism that no longer exists.
-    if (name == "parts from others" || name == "message want_parts") continue;
     const auto found = reached.find(name);
     if (found == reached.end() || found->second == 0) names.push_back(name);
   }

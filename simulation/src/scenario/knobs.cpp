@@ -103,10 +103,6 @@ const std::vector<Knob>& knobs_in_order() {
        false,
        {64, 64 * kib},
        [](CoreOptions& o, std::uint64_t v) { o.part_bytes = size(v); }},
-      {"takes_pieces",
-       false,
-       {0, 1},
-       [](CoreOptions& o, std::uint64_t v) { o.takes_pieces = v > 0; }},
       {"idle_interval",
        true,
        {0, 30 * s},
@@ -129,8 +125,6 @@ const std::vector<Knob>& knobs_in_order() {
        true,
        {0, 2 * s},
        [](CoreOptions& o, std::uint64_t v) { o.sync_every = micros(v); }},
-      // Of the host, not of one process: draw_host_duration().
-      {"upgraded_after", true, {0, 0}, [](CoreOptions&, std::uint64_t) {}},
       {"leaves_max",
        false,
        {1, 4},
@@ -309,16 +303,6 @@ Duration draw_host_duration(const Scenario& scenario, const std::string& knob, R
 
 bool is_paging(const CoreOptions& options) {
   return options.cache.unit_bytes_max != CellCache().unit_bytes_max;
-}
-
-void leave_out_capabilities(CoreOptions& options) {
-  options.cache = {};
-  options.metered = false;
-  options.protocol_level = transport::ProtocolLevel::base;
-  options.takes_rebases = !options.devices.empty();
-  options.takes_attachments = options.sends_before_durable = false;
-  options.compact_after_removals = 0;
-  options.idle_interval = options.sync_every = Duration(0);
 }
 
 }  // namespace rejoin::simulation

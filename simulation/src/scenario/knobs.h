@@ -15,7 +15,6 @@ void draw_core_options(const Scenario& scenario, const Random& random, node::Cor
 
 // For the knobs that belong to a host, and not to its core; 0 if the scenario does not set it.
 Duration draw_host_duration(const Scenario& scenario, const std::string& knob, Random& random);
-void leave_out_capabilities(node::CoreOptions& options);
 
 // The table `core` of a scenario.
 void read_core_options(TomlTable& table, CoreKnobs& core);

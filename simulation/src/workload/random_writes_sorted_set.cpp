@@ -26,10 +26,6 @@ Status RandomWrites::write_sorted_set(MapRef map, LeafIndex index, std::vector<O
       kind = Op::Kind::score_add;
       if (const Result<double> sum = set.increment(member, score); !sum) written = sum.error();
     }
-    if (!written && written.error().code == ErrorCode::unsupported_version) {
-      cluster_->count("sorted set writes rejected");
-      return {};
-    }
     if (!written) return written;
     cluster_->count("sorted set writes");
     ops.push_back(Op{kind, index, quarters, member, {}, 0, 0});

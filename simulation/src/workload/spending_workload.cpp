@@ -8,7 +8,6 @@
 #include <string>
 
 #include "rejoin/crdt/expiry.h"
-#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/types/float_counter.h"
 #include "rejoin/crdt/types/subtree.h"
 
@@ -45,11 +44,8 @@ class Spending {
       return picos.set(picos_);
     });
   }
-  // Until all replicas are known to be upgraded, a removal takes the TTL with it.
-  Status remove() {
-    return are_replicas_upgraded(users_) ? users_.remove(name_, Type::map) : Status();
-  }
-  Status remove_all() { return are_replicas_upgraded(users_) ? users_.clear() : Status(); }
+  Status remove() { return users_.remove(name_, Type::map); }
+  Status remove_all() { return users_.clear(); }
 
  private:
   template <class Change>

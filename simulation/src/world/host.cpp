@@ -74,10 +74,8 @@ void Host::mark(Recording::MarkKind kind, const std::string& text) {
 }
 
 bool Host::start() {
-  const bool is_upgraded = services_.queue.now() >= options_.upgraded_after;
-  const auto cache = is_upgraded && is_paging(options_.core)
-                         ? std::make_shared<CellCache>(options_.core.cache)
-                         : nullptr;
+  const auto cache =
+      is_paging(options_.core) ? std::make_shared<CellCache>(options_.core.cache) : nullptr;
   std::size_t returned = 0;
   const auto load = [&] { return load_all(cache, returned); };
   auto stored = load();
@@ -102,10 +100,6 @@ bool Host::start() {
   times_.restart_from(last_time_on_disk_);
   ++life_;
   node::CoreOptions options = options_.core;
-  if (services_.queue.now() < options_.upgraded_after) {
-    leave_out_capabilities(options);
-    services_.observer.count("starts of the first release", 1);
-  }
   Random ids = random_.fork(life_);
   for (auto& word : options.random_seed) word = ids.next();
   if (services_.make_process) {

@@ -79,7 +79,6 @@ struct HostOptions {
   // Looks at a space when the core says that it changed, as a real node does, not after each input.
   bool trusts_notices = false;
   bool has_load_faults = true;  // loads of evicted cells stall and fail
-  Duration upgraded_after{0};   // a process that starts earlier simulates release 761828f
   // Unless it is 0, the application commits through leases, and holds a space for up to so long.
   Duration uses_spaces_for{0};
 };
@@ -210,7 +209,8 @@ class Host {
   // Removes it from the configuration of a running node, and reloads that.
   void withdraw_key(const std::string& name) {
     options_.core.public_keys.erase(name);
-    operate([&](node::Core& core) { core.set_public_keys(options_.core.public_keys, local_now()); });
+    operate(
+        [&](node::Core& core) { core.set_public_keys(options_.core.public_keys, local_now()); });
   }
 
   // ---- For a HostProcess ----

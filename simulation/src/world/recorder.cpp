@@ -130,10 +130,6 @@ struct Words {
                                      "busy",    "check", "pinned", "kept"};
     return m.space + ": " + kinds[static_cast<std::size_t>(m.kind)] + ' ' + std::to_string(m.index);
   }
-  std::string operator()(const transport::WantParts& want) const {
-    return want.space + ": requests " + std::to_string(want.parts.size()) + " of " +
-           std::to_string(want.partition.count) + " parts of the state";
-  }
   std::string operator()(const transport::History& history) const {
     return "history: " + std::to_string(history.events.size()) + " events";
   }
@@ -358,7 +354,8 @@ void Recorder::end(Recording::SpanKind kind, const std::vector<NodeIndex>& nodes
 }
 
 void Recorder::moment(std::string text) {
-  if (!part_.has_internals && text == "settled") text = "the final checks begin; they restart the nodes";
+  if (!part_.has_internals && text == "settled")
+    text = "the final checks begin; they restart the nodes";
   if (!part_.has_internals && text == "agreed") text = "all nodes have converged";
   into_.moments.push_back({queue_.now(), std::move(text)});
 }

@@ -166,7 +166,6 @@ void World::make_hosts() {
     options.wall_skew = options_random.draw(scenario_.clocks.skew);
     const auto drift = static_cast<std::int64_t>(options_random.draw(scenario_.clocks.drift_ppm));
     options.drift_ppm = options_random.coin() ? drift : -drift;
-    options.upgraded_after = draw_host_duration(scenario_, "upgraded_after", options_random);
     options.uses_spaces_for = draw_host_duration(scenario_, "uses_spaces_for", options_random);
     hosts_.push_back(std::make_unique<Host>(i, std::move(options), *services_,
                                             random_.fork(for_hosts).fork(label)));

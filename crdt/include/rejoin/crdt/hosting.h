@@ -1,4 +1,4 @@
-// For whoever hosts documents with little memory, or beside replicas of an earlier release.
+// For programs that host documents, such as a node.
 // Threads: as for the document.
 #pragma once
 
@@ -27,8 +27,8 @@ class ViewScope {
   const Store* outer_store_;
 };
 
-// While this is set, the thread adds the path of each entry that it looks up in a map. A lookup in a
-// map that does not exist adds nothing.
+// While this is set, the thread adds the path of each entry that it looks up in a map. A lookup in
+// a map that does not exist adds nothing.
 extern thread_local constinit std::vector<Path>* looked_up_paths;
 
 // Calls the application's `write` in a ViewScope, and returns its outcome. `write` cannot end the
@@ -38,34 +38,12 @@ Status lend_transaction(Transaction& transaction, const std::function<Status(Tra
 // What the open transaction would commit. O(its bytes).
 std::vector<Written> writes_so_far(Transaction& transaction);
 
-// The first release cannot read a counter that was set. For the rest of this transaction
-// CounterRef::set() adds the difference, as that release did: concurrent ones then add up.
-void write_as_first_release(Transaction& transaction);
+// A removal normally keeps the entry's expiry for the concurrent writes that may survive it. For
+// the rest of this transaction, it removes the expiry too, so that no record has the entry's name.
+void remove_expiries_at_once(Transaction& transaction);
 
-// Earlier releases cannot read sorted sets. For the rest of this transaction, a write that would
-// create one calls `check` first, and fails with its error.
-void guard_sorted_sets(Transaction& transaction, std::function<Status()> check);
-
-// Release 0.3.0 has changed some merge rules. For the rest of this transaction, writes use the new
-// ones if `check` returns true. Without a check, they do not. So far, this makes a removal keep the
-// expiry of what concurrent writes leave of the entry.
-void set_upgrade_check(Transaction& transaction, std::function<bool()> check);
-// What that check returns, for a reference of the open transaction.
-bool are_replicas_upgraded(const MapRef& map);
-
-// An earlier release restarts its reconciliations whenever it applies a subtree removal that omits
-// a retired id. For the rest of this transaction, removals list all retired ids that have data if
-// `is_needed` returns true. It is called at most once.
-void list_retired_ids_if(Transaction& transaction, std::function<bool()> is_needed);
-
-// A cell from Document::take_dirty(), without the garbage collection state that earlier releases
-// cannot read. O(bytes).
-std::string_view cell_for_earlier_release(std::string_view key, std::string_view bytes);
-
-// False if no sorted set has been in memory since the document was created or loaded. O(1).
-bool had_sorted_set(const Document& document);
-// A sorted set in memory, or one whose removal is still remembered. O(cells).
-std::optional<Path> find_sorted_set(const Document& document);
+// A cell from Document::take_dirty(), without its subtree removals and pins. O(bytes).
+std::string_view cell_without_garbage_state(std::string_view key, std::string_view bytes);
 
 // False if the document has had no bounded counter or budget since it was created or loaded, so
 // that Document::inherit() would change nothing. O(1).

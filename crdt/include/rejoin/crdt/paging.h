@@ -122,22 +122,17 @@ bool is_index_key(std::string_view key);
 // ---- Segments ----
 
 // A paged document stores a long list, log or text as a head, which lists segments, and those
-// segments. Document::load_cell() accepts them, but earlier releases do not.
+// segments. Document::load_cell() accepts them.
 bool lists_segments(std::string_view bytes);
 bool is_segment_key(std::string_view key);
 std::string_view without_segment(std::string_view key);  // the key of its sequence, or itself
 // Replaces each head among `cells` by one cell with all of its elements, and removes the segments.
 Status join_segments(StoredCells& cells);
 
-// ---- Release 0.2.0 ----
+// ---- Subtree removals ----
 
-// Whether it would take a store with this cell for damaged.
-bool is_unknown_to_earlier_release(std::string_view key, std::string_view bytes);
-// A paged document stores most subtree removals with their cells. Release 0.2.0 needs all of them
-// in the header. A cell that has nothing else becomes empty.
+// A paged document stores most subtree removals with their cells.
 bool has_removals(std::string_view bytes);
-std::string_view cell_without_removals(std::string_view bytes);
-Result<std::string> header_for_earlier_release(std::string_view header, const StoredCells& cells);
 
 // ---- Loading ahead ----
 
@@ -237,10 +232,6 @@ struct CopyPage {
 // `position` is empty for the first page. `not_found` before the first checkpoint.
 Result<CopyPage> copy_page(const Document& document, const std::string& position,
                            std::size_t bytes);
-// The same for release 0.2.0, which has no segments, split sets or stored index of expiry times.
-// `busy` if it must be asked for again.
-Result<CopyPage> copy_page_for_earlier_release(const Document& document,
-                                               const std::string& position, std::size_t bytes);
 // Joins a complete copy, opened with open_paged(), into `document`. It costs what `document` has
 // and the copy lacks, and `document` then uses the copy's source. A failure changes only `copy`.
 Status adopt_copy(Document& document, Document copy);

@@ -5,7 +5,6 @@
 // steps that must become durable together. Writes keep their dots, unless they are held.
 #pragma once
 
-#include <chrono>
 #include <memory>
 #include <string>
 #include <vector>
@@ -37,16 +36,10 @@ class Rebase {
   Result<Applied> join();
   // 2. Holds the writes whose target is gone (held_writes.h), and returns how many were held. It
   // may be repeated after its transaction was aborted.
-  // The records of reinsertions by release 0.2.0 are removed if they are older than `shared_for`.
-  Result<std::size_t> restore(Transaction& transaction, const std::string& node,
-                              std::chrono::milliseconds shared_for = {});
+  Result<std::size_t> restore(Transaction& transaction, const std::string& node);
   // False until restore() has written everything. If it succeeds before that, its transaction is
   // full and must be committed, and restore() continues in the next one.
   bool is_restored() const;
-
-  // For programs written against 0.2.0. A rebase withdraws no insertions.
-  bool has_insertions() const { return false; }
-  Status withdraw(Transaction& /*transaction*/) { return {}; }
 
  private:
   // A CopyMerge examines the cells with unsent writes a few at a time, and replaces join().

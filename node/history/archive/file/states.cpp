@@ -163,7 +163,7 @@ Status States::put(std::int64_t space, const State& state, const CheckpointRecor
   all.push_back(state);
   for (const Document::StoredCell& cell : checkpoint.dirty_cells) {
     put_cell_.bind(1, space).bind_blob(2, cell.key).bind(3, state.number);
-    const std::string_view content = cell_for_earlier_release(cell.key, cell.bytes);
+    const std::string_view content = cell_without_garbage_state(cell.key, cell.bytes);
     const std::string bytes = kept_form(content);
     if (content.empty()) {  // it is gone
       put_cell_.bind(4, 0).bind_null(5);
@@ -264,56 +264,6 @@ Result<std::optional<std::string>> States::sweep(std::int64_t space, std::string
     if (auto status = clean(space, one, states); !status.ok()) return std::move(status).error();
   }
   return next;
-}
-
-Status States::join_sequences() {
-  std::set<std::pair<std::int64_t, std::string>> sequences;
-  REJOIN_TRY_ASSIGN(sqlite::Statement keys, connection_.prepare("SELECT space, key FROM cells"));
-  for (;;) {
-    REJOIN_TRY_ASSIGN(const bool has_row, keys.step());
-    if (!has_row) break;
-    const std::string_view key = keys.bytes(1);
-    if (is_segment_key(key)) sequences.emplace(keys.integer(0), without_segment(key));
-  }
-  for (const auto& [space, key] : sequences) REJOIN_TRY(join_sequence(space, key));
-  return {};
-}
-
-// A checkpoint that changes a segment also changes its head.
-Status States::join_sequence(std::int64_t space, const std::string& key) {
-  std::map<std::int64_t, StoredCells> by_state;
-  const std::string end = key + '\1';
-  cells_.bind(1, space).bind_blob(2, key).bind_blob(3, end).bind(4, 0);
-  cells_.bind(5, std::numeric_limits<std::int64_t>::max());
-  for (;;) {
-    REJOIN_TRY_ASSIGN(const bool has_row, cells_.step());
-    if (!has_row) break;
-    const Result<std::string> bytes = cells_.is_null(3) ? std::string() : cell_of(cells_.bytes(3));
-    by_state[cells_.integer(1)].push_back({std::string(cells_.bytes(0)), bytes.ok() ? *bytes : ""});
-  }
-  std::map<std::string, std::string> segments;
-  for (auto& [state, changes] : by_state) {
-    StoredCells cells;
-    for (Document::StoredCell& cell : changes) {
-      if (cell.key == key) {
-        if (lists_segments(cell.bytes)) cells.push_back(std::move(cell));
-        continue;
-      }
-      REJOIN_TRY(drop_cell_.bind(1, space).bind_blob(2, cell.key).bind(3, state).run());
-      segments[cell.key] = std::move(cell.bytes);
-    }
-    if (cells.empty()) continue;
-    for (const auto& [name, bytes] : segments) cells.push_back({name, bytes});
-    // Segments are missing only for a version that no state needs any more.
-    if (!join_segments(cells)) {
-      REJOIN_TRY(drop_cell_.bind(1, space).bind_blob(2, key).bind(3, state).run());
-      continue;
-    }
-    const std::string kept = kept_form(cell_for_earlier_release(key, cells.front().bytes));
-    put_cell_.bind(1, space).bind_blob(2, key).bind(3, state);
-    REJOIN_TRY(put_cell_.bind(4, checksum_of(space, key, state, kept)).bind_blob(5, kept).run());
-  }
-  return {};
 }
 
 // ---- Reading ----

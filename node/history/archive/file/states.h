@@ -61,9 +61,6 @@ class States {
   Result<std::optional<std::string>> sweep(std::int64_t space, std::string_view key,
                                            const std::vector<State>& states);
 
-  // Stores each sequence as one cell, for releases that have no segments.
-  Status join_sequences();
-
   // A document that reads as that state did at, above and below places, in order. `corrupt`.
   Result<Document> read(std::int64_t space, const State& state, std::span<const Path> places) const;
   // Whether all of its cells make up the state that it was. O(cells), also in memory.
@@ -75,7 +72,6 @@ class States {
   // The cells from one key up to before another; the latter empty: only that key's.
   Status read_cells(std::int64_t space, const State& state, std::string_view from,
                     std::string_view to, Document& into) const;
-  Status join_sequence(std::int64_t space, const std::string& key);
   Status clean(std::int64_t space, std::string_view key, const std::vector<State>& states);
 
   sqlite::Connection& connection_;

@@ -90,8 +90,7 @@ class NodeHandle {
   Status drop_space(const std::string& name, const std::string& peer,
                     std::chrono::milliseconds timeout, bool discard = false);
   // Deletes the space and its history on all members, and waits until that is durable here. Absent
-  // members follow when they return. The name can never be used again. `unsupported_version` names
-  // a member that must be upgraded first.
+  // members follow when they return. The name can never be used again.
   Status delete_space(const std::string& name, std::chrono::milliseconds timeout,
                       const std::string& author = "");
   // Replaces the stored cells by a copy from the connected peer `peer`, and keeps the writes that

@@ -26,21 +26,11 @@ struct Backup {
   std::string version;            // of rejoin
   std::uint64_t time_millis = 0;  // when it was begun; all that was durable then is in it
   std::vector<std::string> spaces;
-  std::uint64_t bytes = 0;  // of the files in it
-  bool can_rebase = false;  // it is of a leaf, and records when that last agreed with a hub
-  // When it was read from S3, checked against the service's clock; otherwise 0.
-  std::uint64_t read_at_millis = 0;
+  std::uint64_t bytes = 0;            // of the files in it
   std::uint64_t unlisted_spaces = 0;  // beyond the `listed_spaces_max` in `spaces`
-  bool is_of_hub = false;             // only while it is being made
 
   std::uint64_t space_count() const { return spaces.size() + unlisted_spaces; }
 };
-
-struct NodeOptions;
-
-// Whether a node that is restored from this backup must not meet its former peers, because the
-// backup is older than NodeOptions::forget_after.
-bool is_too_old_to_rejoin(const Backup& backup, const NodeOptions& options);
 
 // Called again and again: how much of all bytes is done. An error ends the work, and is passed on.
 using BackupProgress = std::function<Status(std::uint64_t done, std::uint64_t total)>;
@@ -63,8 +53,8 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
 // damaged or cut short, with the byte; `unsupported_version` for one of a newer rejoin.
 // `descriptor` may be that of a pipe; `name` is what errors call it. An encrypted backup needs
 // the key that its node had at the time.
-Result<Backup> check_backup(int descriptor, const std::string& name,
-                            const BackupProgress& progress, const EncryptionConfig& key = {});
+Result<Backup> check_backup(int descriptor, const std::string& name, const BackupProgress& progress,
+                            const EncryptionConfig& key = {});
 
 struct RestoredSpace {
   std::string name;
@@ -80,14 +70,13 @@ struct Restored {
 // there goes on from it, under new replica ids. `node` is its name, where that is not the one that
 // was backed up. Everything is verified before the first file
 // gets its place, histories included. Who was a member of the cluster is left out: the node finds
-// out anew. Takes as much memory as the spaces do. `accept` is asked before anything is written.
+// out anew. Takes as much memory as the spaces do.
 //
 // With `key`, the backup must be encrypted, and the store then is, too.
 //
 // Errors as above; `busy` when there is a store in that directory, `disk_full`, `io`.
 Result<Restored> restore_backup(int descriptor, const std::string& name,
                                 const std::string& directory, const std::string& node,
-                                const std::function<Status(const Backup&)>& accept,
                                 const BackupProgress& progress, const EncryptionConfig& key = {});
 
 // For a process that is about to exit while another thread may be restoring or seeding. Afterwards

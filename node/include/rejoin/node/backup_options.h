@@ -24,7 +24,6 @@ struct BackupConfig {
   std::int64_t increments_max = 47;                               // between two full backups
   std::chrono::milliseconds retry_for = std::chrono::minutes(2);  // for each request
   std::string seed_url = {};                                      // restored if there is no store
-  bool seed_any_age = false;
   // Temporary credentials from AssumeRoleWithWebIdentity, instead of a key pair.
   std::string role_arn = {};
   std::string web_identity_token_file = {};

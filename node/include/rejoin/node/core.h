@@ -177,7 +177,6 @@ struct CoreOptions {
   // once, which saves a clock entry per restart, but then such a store loses writes and diverges.
   bool confirm_replica_ids = true;
   std::uint64_t random_seed[2] = {0, 0};  // for replica ids and the incarnation
-  bool takes_pieces = true;               // has no effect
   // While nothing changes, exchanges stretch up to this where the peer agrees, and the link is
   // idle. 0: never. A host that allows it calls Core::doubt when it loses a connection.
   std::chrono::microseconds idle_interval{0};
@@ -186,7 +185,6 @@ struct CoreOptions {
   bool metered = false;
   std::vector<std::string> metered_peers = {};
   std::chrono::microseconds metered_idle_interval = defaults::metered_idle_interval;
-  bool takes_census = true;  // has no effect
   // What is written, here or by peers, waits for up to so long, and goes to the disk as one batch;
   // own writes leave only then. 0: at once. See Core::sync_now.
   std::chrono::microseconds sync_every{0};
@@ -206,15 +204,10 @@ struct CoreOptions {
   bool takes_rebases = false;
   std::vector<DeviceRule> devices = {};
 
-  bool takes_attachments = false;  // the host handles take_attachments()
-
   // For how long a forward jump of the wall clock deletes nothing, unless a peer confirms it.
   std::chrono::microseconds clock_doubt = defaults::clock_doubt;
   // The last one from Core::take_clock_record(), of an earlier process on this store.
   std::optional<ClockRecord> clock_record = {};
-
-  // The level that this node announces. A lower one simulates an earlier release.
-  transport::ProtocolLevel protocol_level = transport::ProtocolLevel::latest;
 
   // These apply after Core::open_catalog(). A durable space becomes dormant when it has been unused
   // for this long; 0: never.
@@ -290,7 +283,6 @@ struct CoreCounters {
   std::uint64_t deltas_sent = 0;
   std::uint64_t deltas_joined = 0;
   std::uint64_t comparisons = 0;  // begun, of states with peers that cannot be told what they lack
-  std::uint64_t parts_from_others = 0;    // always 0
   std::uint64_t transfers_abandoned = 0;  // of either direction
   std::uint64_t event_catchups_sent = 0;
   std::uint64_t certificate_checks = 0;
@@ -501,7 +493,7 @@ class Core {
   using MissingEvents = std::function<Result<std::vector<MissingWrites>>(const std::string& space)>;
   void use_history(MissingEvents missing);
   // Deletes the space on all members, whether or not it is open here. Its name can never be used
-  // again. `unsupported_version` names a member that does not support that.
+  // again.
   Status delete_space(const std::string& name, const std::string& author, Now now);
   bool is_deleted(const std::string& name) const;
   // Why a space that is not open cannot be opened: it was dropped or deleted.
@@ -657,7 +649,8 @@ class Core {
   AttachmentQueue attachment_queue(const std::string& peer, Now now);
   // For the status of devices. It holds until the space becomes dormant.
   void note_attachments(const std::string& space, AttachmentProgress progress);
-  // On a device: the ids of the space's required attachments that it has. It stores and reports them.
+  // On a device: the ids of the space's required attachments that it has. It stores and reports
+  // them.
   Status note_required_attachments(const std::string& space, const std::set<std::uint64_t>& ids,
                                    Now now);
   // On a hub: whether each device that may read the space has reported this id.
@@ -675,9 +668,9 @@ class Core {
 
   // ---- Devices ----
 
-  // Replaces CoreOptions::devices and `carried`. A name that has matched a rule stays a device's for
-  // the life of the process. `invalid_argument` if the node would become or cease to be a hub, or
-  // if a rule would make a member a device.
+  // Replaces CoreOptions::devices and `carried`. A name that has matched a rule stays a device's
+  // for the life of the process. `invalid_argument` if the node would become or cease to be a hub,
+  // or if a rule would make a member a device.
   Status set_rules(std::vector<DeviceRule> devices, std::vector<SpacePattern> carried, Now now);
   Status check_rules(const std::vector<DeviceRule>& devices) const;
   void set_public_keys(PublicKeys keys, Now now);
@@ -703,7 +696,8 @@ class Core {
   Status note_erased(const std::string& space, const Dot& request, Now now);
   // On a hub: the number of held writes by space. It counts up to 1,000 in each.
   std::map<std::string, std::uint64_t> held_counts() const;
-  // On a device: the values of a read-only space that a repair has replaced. No other node has them.
+  // On a device: the values of a read-only space that a repair has replaced. No other node has
+  // them.
   std::vector<HeldWrite> local_held_writes(const std::string& space) const;
   Status discard_local_held_write(const std::string& space, const std::string& id, Now now);
   const DeviceRecords& device_records() const;
@@ -713,8 +707,8 @@ class Core {
   // On a device: the hubs that it uses. The endpoint is empty if it has only the configured one.
   KnownHubs known_hubs() const;
   bool is_read_only(const std::string& space) const;
-  // Changes with the keys, invitations and revocations in device_records(), with the rules, and with
-  // grant() and known_hubs().
+  // Changes with the keys, invitations and revocations in device_records(), with the rules, and
+  // with grant() and known_hubs().
   std::uint64_t keys_version() const;
 
   // ---- Restores ----
@@ -770,10 +764,6 @@ class Core {
   // Describes the duplicate node names, refused clusters, limits, missing permissions and absent
   // members that currently affect this node.
   std::vector<std::string> peer_problems(Now now) const;
-  // The peers that are refused because they run release 9b326ed.
-  std::vector<std::string> earlier_peers() const;
-  // Members that cannot replicate one of this node's spaces, because it has had a sorted set.
-  std::vector<std::string> members_stalled_by_sorted_sets() const;
   // Some of the durable spaces in `range` that all reachable members have lacked for `grace`. It
   // wakes none, and returns none if no member is reachable.
   Result<std::vector<std::string>> unreplicated_spaces(const transport::SpaceRange& range,

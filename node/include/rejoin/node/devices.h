@@ -95,8 +95,7 @@ struct Grant {
   // Proves the device's enrolment to the hub `proof_for` if that is restored from an older backup.
   std::string proof = {};
   std::string proof_for = {};
-  HubList hub_list = {};               // empty from release 0.2.0
-  bool are_replicas_upgraded = false;  // all members and devices run release 0.3.0 or later
+  HubList hub_list = {};  // empty from release 0.2.0
 
   std::string encoded() const;
   static std::optional<Grant> decode(std::string_view bytes);
@@ -130,8 +129,7 @@ struct DeviceRecord {
     std::map<std::string, Clock> erased = {};
     std::uint64_t noted_at_millis = 0;
     std::vector<std::uint64_t> attachments =
-        {};                    // the ids of the required ones that it has, sorted
-    bool is_upgraded = false;  // it runs release 0.3.0 or later
+        {};  // the ids of the required ones that it has, sorted
   };
   std::string key;  // enrolled public key; empty: its key, if any, is in the configuration
   bool is_revoked = false;

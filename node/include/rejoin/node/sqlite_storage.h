@@ -88,9 +88,6 @@ class SqliteStorage : public Storage {
   const std::string& doubt() const;
   // The format from which load() took the store over; 0: it had the present one.
   std::int64_t migrated_from() const;
-  // Leaves the files in format 2, and is the last call. See downgrade.h, which looks at the
-  // contents.
-  Status downgrade();
   // Returns, once, the last failure that lost no commit and so failed no write: for example, of a
   // snapshot, which is tried again later.
   Status take_maintenance_error();

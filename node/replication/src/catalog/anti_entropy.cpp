@@ -227,12 +227,8 @@ void AntiEntropy::send_digests(const Peer& peer) {
   if (peer.sync.differing_summaries >= differing_summaries_max) request_unconfirmed(peer);
   if (walks) {
     uses_.peers.edit(peer).sync.digests_sent_at = now();
-    return uses_.walk.describe(peer, {});
+    uses_.walk.describe(peer, {});
   }
-  // An earlier release must be sent a digest of every space.
-  if (!are_all || peer.policy.scope != LinkPolicy::Scope::all) return;
-  const auto dormant = uses_.walk.dormant_digests(peer, {});
-  dormant ? send_pages(peer, *dormant) : load_failed("", dormant.error(), peer.name);
 }
 
 void AntiEntropy::on_range(const Peer& peer, const transport::Range& message) {

@@ -6,6 +6,7 @@
 #include "catalog/deferred_checkpoint.h"
 #include "catalog/lease_terms.h"
 #include "rejoin/crdt/expiry.h"
+#include "rejoin/crdt/hosting.h"
 #include "replica/commits.h"
 
 namespace rejoin::node {
@@ -55,13 +56,9 @@ Result<Committed> Lease::transact(const std::string& author, const std::string& 
   REJOIN_TRY(commits::check_metadata(space_, author, note));
   begin_read();
   has_expired_ |= rejoin::set_time(*document_, wall_time_of(now));
-  const commits::SortedSetSupport support = [this] { return terms_->sorted_sets; };
   Result<commits::Written> written = commits::run_transaction(
-      *document_, {clock_.tick(now.wall_millis), author, note}, support,
-      [&](Transaction& transaction) {
-        return commits::lend(
-            transaction, support, [this] { return terms_->are_replicas_upgraded; }, write);
-      });
+      *document_, {clock_.tick(now.wall_millis), author, note},
+      [&](Transaction& transaction) { return lend_transaction(transaction, write); });
   if (!written) return std::move(written).error();
   if (written->event) {
     commit_bytes_ += sizeof(Event) + written->event->encoded().size();

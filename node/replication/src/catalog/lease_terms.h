@@ -17,12 +17,8 @@ struct Lease::Terms {
 
   // These change whenever something does that the terms depend on.
   struct Versions {
-    std::uint64_t members = 0;
     std::uint64_t keys = 0;
-    std::size_t configured_peers = 0;
-    std::uint64_t peers = 0;
     bool is_log_full = false;
-    bool is_grant_upgraded = false;
 
     friend bool operator==(const Versions&, const Versions&) = default;
   };
@@ -30,8 +26,6 @@ struct Lease::Terms {
   Versions versions;
   ClockBase clock = 0;
   ClockDoubt doubt;
-  Status sorted_sets;  // whether all members support them
-  bool are_replicas_upgraded = false;
   // What a lease may commit and load before the core must see it.
   std::size_t commit_bytes_max = 0;
   std::size_t loaded_bytes_max = 0;

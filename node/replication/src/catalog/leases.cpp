@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "catalog/deferred_checkpoint.h"
-#include "peers/upgrade.h"
 #include "rejoin/crdt/clock_doubt.h"
 #include "rejoin/crdt/paging.h"
 #include "replica/expiry.h"
@@ -110,18 +109,7 @@ void Leases::renew(OpenSpace& space) {
 // ---- Terms ----
 
 Lease::Terms::Versions Leases::versions() const {
-  constexpr std::uint64_t odd = 0x9E3779B97F4A7C15;
-  std::uint64_t peers = 0;
-  for (const Peer& peer : view_.peers.all()) {
-    for (const std::uint64_t part : {std::uint64_t{peer.epoch}, std::uint64_t(peer.policy.level)})
-      peers = (peers + part + 1) * odd;
-  }
-  return {.members = view_.members.version,
-          .keys = context().keys_version,
-          .configured_peers = options().peers.size(),
-          .peers = peers,
-          .is_log_full = view_.log.is_full(0, 0),
-          .is_grant_upgraded = is_device() && own_grant().are_replicas_upgraded};
+  return {.keys = context().keys_version, .is_log_full = view_.log.is_full(0, 0)};
 }
 
 void Leases::review_terms() {
@@ -139,9 +127,6 @@ void Leases::review_terms() {
   terms->versions = present;
   terms->clock = clock;
   terms->doubt = doubt;
-  terms->sorted_sets = commits::check_sorted_set_support(view_);
-  terms->are_replicas_upgraded =
-      are_replicas_upgraded(context(), view_.members, view_.devices, view_.peers);
   terms->commit_bytes_max =
       std::min(lease_commit_bytes_max, options().persist_queue_bytes_max / leases_per_limit);
   terms->loaded_bytes_max = cache != nullptr ? cache->bytes_max / leases_per_limit : 0;

@@ -27,8 +27,7 @@ class RangeWalk : Part {
   RangeWalk(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   static bool is_possible_with(const Peer& peer) {
-    return peer.policy.scope == LinkPolicy::Scope::all &&
-           peer.policy.level >= transport::ProtocolLevel::ranges;
+    return peer.policy.scope == LinkPolicy::Scope::all;
   }
 
   // Describing the whole range starts a walk at the peer.

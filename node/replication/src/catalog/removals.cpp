@@ -31,7 +31,7 @@ Result<const Peer*> find_copying_peer(const PeerTable& peers, const std::string&
   }
   if (peer->policy.takes_copies) return peer;
   return make_error(ErrorCode::unsupported_version,
-                    "'" + name + "' has no store or runs an earlier release; name another peer");
+                    "'" + name + "' has no store; name another peer");
 }
 
 void Removals::remove(OpenSpace& space, bool is_deleted) {
@@ -227,15 +227,6 @@ void Removals::return_withdrawn(const Peer& hub) {
 
 // ---- Deleting everywhere ----
 
-Status Removals::check_support() const {
-  const auto lacking = uses_.members.lacking(MemberEntry::deleting_capability);
-  if (lacking.empty()) return {};
-  return make_error(ErrorCode::unsupported_version,
-                    "member '" + *lacking.begin() +
-                        "' has not announced that it can delete spaces; upgrade it and let it "
-                        "connect, or remove it from the cluster");
-}
-
 Status Removals::delete_everywhere(const std::string& space, const std::string& author) {
   if (Status removable = check_removable(space); !removable) return removable;
   if (is_device()) {
@@ -255,7 +246,6 @@ Status Removals::write_tombstone(const std::string& space, const std::string& au
     return make_error(ErrorCode::not_found, "the member list is not open on this node");
   if (!is_deleted_in(members->replica.document(), space)) {
     if (Status valid = Catalog::check_name(space); !valid) return valid;
-    if (Status supported = check_support(); !supported) return supported;
     const auto written =
         uses_.driver.write(*members, author, "deletes a space", [&](Transaction& transaction) {
           return transaction.root()

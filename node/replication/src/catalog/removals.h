@@ -70,7 +70,6 @@ class Removals : Part {
   Status check_events(const Replica& replica, std::string_view missing_at_peer) const;
   bool is_outside_rule(const Replica& replica) const;
   bool can_return(const Replica& replica) const;
-  Status check_support() const;
   Status write_tombstone(const std::string& space, const std::string& author);
   std::size_t count_tombstones() const;
   void remove_deleted();

@@ -34,6 +34,7 @@ bool Absences::is_due(Micros when) {
 }
 
 void Absences::remove_when_due(const std::string& member, Micros when) {
+  if (uses_.peers.awaits_upgrade(member)) return;
   if (is_due(when) && !remove(member, options().name))
     uses_.members.review_in(options().exchange_interval);
 }
@@ -49,6 +50,10 @@ void Absences::remove_the_dead() {
   const Micros connected_since = uses_.peers.connected_since;
   if (connected_since == never || 2 * members.liveness.missed().size() >= members.entries.size())
     outnumbered_at_ = now();
+  // Members that seem dead may be connected only to one that this node refuses.
+  for (const auto& [name, refused_at] : uses_.peers.other_protocols) {
+    if (members.entries.contains(name)) outnumbered_at_ = std::max(outnumbered_at_, refused_at);
+  }
   for (;;) {
     member = std::prev(member == members.entries.begin() ? members.entries.end() : member);
     if (members.life_of(member->first) != Life::dead) return;
@@ -103,6 +108,7 @@ void Absences::give_up_leaves() {
   if (is_hub_missing) return;
   for (const std::string& name : missed) {
     if (members.life_of(name) != Life::dead || !members.entry_of(name).rebases()) continue;
+    if (uses_.peers.awaits_upgrade(name)) continue;
     if (is_due(std::max(members.liveness.since(name), hub_missed_at_) +
                options().member_away_after))
       give_up(name);

@@ -1,6 +1,6 @@
 // Removes the members of an overlay that stay away: dead ones, those that asked for it when they
 // stopped, and leaves that can rebase. Such a leaf stays listed as absent, and enters itself again
-// when it returns.
+// when it returns. A member that was refused for its protocol version is never removed.
 #pragma once
 
 #include <string>

@@ -38,6 +38,7 @@ void Gossip::spread(const std::optional<Rumour>& rumour, const Peer* from) {
   news_.emplace_back(*rumour, from);
   members_.review_in(overlay().refute_within);
   if (rumour->member == options().name) return;
+  if (rumour->life == Life::alive) peers_.other_protocols.erase(rumour->member);
   constexpr Notice::Kind kinds[] = {Notice::Kind::member_alive, Notice::Kind::member_suspected,
                                     Notice::Kind::member_dead};
   notice(kinds[static_cast<int>(rumour->life)], "", rumour->member, "");

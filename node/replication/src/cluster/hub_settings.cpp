@@ -4,8 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "peers/upgrade.h"
-
 namespace rejoin::node {
 
 // ---- Rules ----
@@ -70,10 +68,7 @@ void HubSettings::review() {
   if (options().devices.empty() || listed_version_ == uses_.members.version) return;
   listed_version_ = uses_.members.version;
   HubList list = list_hubs();
-  const bool is_upgraded =
-      are_replicas_upgraded(context(), uses_.members, uses_.index, uses_.peers);
-  if (list == uses_.index.hub_list && is_upgraded == uses_.index.are_replicas_upgraded) return;
-  uses_.index.are_replicas_upgraded = is_upgraded;
+  if (list == uses_.index.hub_list) return;
   uses_.index.hub_list = std::move(list);
   introduce_to_devices();
 }

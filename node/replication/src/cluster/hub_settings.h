@@ -1,5 +1,5 @@
 // The settings of a hub that can change while it runs, and what its devices learn of them: the
-// device rules, the list of hubs, and whether all replicas are upgraded.
+// device rules and the list of hubs.
 #pragma once
 
 #include <cstdint>

@@ -216,18 +216,12 @@ std::string Membership::own_entry() const {
   // In a full mesh, no node needs to be found.
   std::vector<std::string> listed =
       uses_.members.has_full_mesh() ? std::vector<std::string>() : uses_.rare.advertised();
-  if (options().protocol_level >= transport::ProtocolLevel::sorted_sets)
-    listed.emplace_back(MemberEntry::deleting_capability);
-  if (options().protocol_level >= transport::ProtocolLevel::ranges &&
-      !uses_.devices.has_earlier_release())
-    listed.emplace_back(MemberEntry::upgraded_capability);
   if (is_rebasing_leaf()) listed.emplace_back(MemberEntry::rebasing_capability);
   if (!options().devices.empty()) {
     listed.push_back(std::string(MemberEntry::hub_capability) +
                      millis_text(options().member_away_after));
-  }
-  if (!options().devices.empty() && options().protocol_level >= transport::ProtocolLevel::ranges)
     listed.push_back(rules_line());
+  }
   if (uses_.members.is_stopping)
     listed.push_back(std::string(MemberEntry::stop_mark) + millis_text(overlay().leave_after));
   return MemberEntry::encode(options().overlay.value_or(OverlayOptions()), listed);

@@ -221,7 +221,6 @@ void Registry::read() {
   if (!has_unread_writes()) return;
   const OpenSpace* space = uses_.catalog.find(devices_space);
   const MapView root = space->replica.document().root();
-  const bool had_earlier_release = uses_.index.has_earlier_release();
   bool has_other_keys = false;
   std::map<std::string, DeviceIndex::Site> former_sites;
   for (const std::string& name : names_to_read(space->replica)) {
@@ -237,10 +236,6 @@ void Registry::read() {
     }
     uses_.index.index(name, record, former_sites);
     correct_link(name, record);
-  }
-  if (had_earlier_release != uses_.index.has_earlier_release()) {  // this hub's entry changes
-    uses_.members.is_stale = true;
-    uses_.members.review_in(Micros{1});
   }
   check_revocations();
   if (has_other_keys) {

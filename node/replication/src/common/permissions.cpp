@@ -261,11 +261,10 @@ std::string Grant::encoded() const {
   write_hubs(out, hub_list.hubs);
   out.varint(hub_list.other_keys.size());
   for (const std::uint64_t hash : hub_list.other_keys) out.fixed64(hash);
-  out.u8(are_replicas_upgraded ? 1 : 0);
   return bytes;
 }
 
-// Ignores trailing bytes, so that later releases can add fields.
+// Ignores trailing bytes: a grant that release 0.3.0 has stored has one.
 std::optional<Grant> Grant::decode(std::string_view bytes) {
   Reader in(bytes);
   Grant grant;
@@ -282,7 +281,7 @@ std::optional<Grant> Grant::decode(std::string_view bytes) {
     sibling.contact = in.bytes(transport::endpoint_bytes_max);
     sibling.write = read_patterns(in);
   }
-  if (!in.at_end()) {  // a grant of release 0.2.0 ends here
+  if (!in.at_end()) {  // a grant that release 0.2.0 has stored ends here
     grant.proof = in.bytes(in.remaining());
     grant.proof_for = in.bytes(transport::name_bytes_max);
     HubList& list = grant.hub_list;
@@ -291,7 +290,6 @@ std::optional<Grant> Grant::decode(std::string_view bytes) {
       list.other_keys.insert(in.fixed64());
     }
     if (list.hubs.empty()) list = {};
-    grant.are_replicas_upgraded = in.u8() != 0;
   }
   return in.ok() ? std::optional(std::move(grant)) : std::nullopt;
 }

@@ -52,7 +52,7 @@ bool Admission::admits(const Peer& peer, const transport::Body& body) {
       [&]<class Body>(const Body& message) {
         if constexpr (is_one_of<Body, wire::Summary, wire::Digests, wire::ClockReport, wire::Ack,
                                 wire::ChunkAck, wire::SketchAnswer, wire::WantHistory,
-                                wire::WantParts, wire::PieceAck, wire::Attachment>) {
+                                wire::PieceAck, wire::Attachment>) {
           return true;
         } else if constexpr (is_one_of<Body, wire::Events, wire::History>) {
           return admits_write(peer, message.space, bytes_of(message.events));

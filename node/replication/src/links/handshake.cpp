@@ -11,15 +11,6 @@ constexpr std::size_t processes_per_device_max = 8;
 
 // Rejects the process, unless a hub may yet name it as a sibling.
 bool Handshake::admits(const Peer& peer, std::uint64_t process, const transport::Hello& hello) {
-  const bool is_too_old = transport::level_of(hello) == transport::ProtocolLevel::unsupported;
-  // A late hello of a process that has been replaced by an upgraded one says nothing.
-  uses_.peers.edit(peer).identity.is_too_old = is_too_old && !peer.alive;
-  if (is_too_old) {
-    uses_.hellos.reject(peer.name, process, ErrorCode::unsupported_version,
-                        "'" + peer.name + "' runs a release that is too old to replicate with '" +
-                            options().name + "'; upgrade it");
-    return false;
-  }
   if (uses_.hellos.is_removed(peer.name)) {
     uses_.hellos.reject(peer.name, process, ErrorCode::invalid_argument,
                         uses_.hellos.describe_removal(peer.name));
@@ -36,7 +27,7 @@ bool Handshake::admits(const Peer& peer, std::uint64_t process, const transport:
   } else if (!DeviceIndex::can_record(peer.name)) {  // it could not be revoked
     refusal = "' has a name with the reserved prefix \"rejoin.\"; rename it";
   } else if (!hello.self || !hello.self->terms.rebases) {
-    refusal = "' matches a [[devices]] rule, so it must be a leaf of this release or a later one";
+    refusal = "' matches a [[devices]] rule, so it must be a leaf";
   } else if (Status site = uses_.devices.check_site(options().devices, peer.name); !site) {
     refusal = "' has an ambiguous name: " + site.error().message;
   } else if (uses_.devices.may_lack_revocations) {
@@ -90,9 +81,7 @@ Handshake::Outcome Handshake::on_hello(const Peer& from, std::uint64_t sender,
 
 void Handshake::learn(const Peer& peer, const transport::Hello& hello) {
   Peer& link = uses_.peers.edit(peer);
-  link.facts.level = transport::level_of(hello);
   link.facts.takes_copies = hello.takes_copies;
-  link.facts.takes_attachments = hello.takes_attachments;
   if (hello.self) link.facts.terms = {hello.self->terms.rebases, hello.self->terms.patience_millis};
   uses_.peers.update_policy(peer);
   if (!hello.self) return;
@@ -107,8 +96,7 @@ void Handshake::learn_from_device(const Peer& device, const transport::Terms& te
   DeviceReport& known = uses_.peers.edit(device).device.report;
   std::optional<DeviceReport> report = DeviceReport::decode(terms.report);
   if (report && report->version > known.version) known = *std::move(report);
-  uses_.devices.note_holdings(device.name, known.version > 0 ? &known : nullptr,
-                              device.policy.level >= transport::ProtocolLevel::ranges);
+  uses_.devices.note_holdings(device.name, known.version > 0 ? &known : nullptr);
 }
 
 }  // namespace rejoin::node

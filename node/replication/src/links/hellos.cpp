@@ -67,10 +67,7 @@ transport::Introduction Hellos::introduction_to(const Peer& peer) const {
 
 void Hellos::send(const Peer& peer, std::uint64_t process, transport::Hello hello) {
   if (options().badge) hello.self = introduction_to(peer);
-  hello.level = static_cast<std::uint8_t>(options().protocol_level);
-  hello.takes_pieces = hello.takes_census = true;  // release 0.2.0 reads these instead
   hello.takes_copies = context().paged.store != nullptr;
-  hello.takes_attachments = options().takes_attachments;
   uses_.sender.send_to_stranger(peer.name, process, std::move(hello));
 }
 

@@ -158,8 +158,7 @@ void WallClocks::compare_with_events(const Replica& space) {
 
 void WallClocks::note(const Peer& peer, std::uint64_t wall_millis, bool asked) {
   Peer::WallClock& state = uses_.peers.edit(peer).clock;
-  state.is_stated = wall_millis != 0;
-  if (!state.is_stated) return;
+  if (wall_millis == 0) return;
   state.base = base_of({now(), wall_millis});
   if (asked) state.answered = state.base;
   // A sample that disagrees may only have been delayed, so a challenge requests a fresh one. A
@@ -186,13 +185,6 @@ void WallClocks::watch_own() {
   if (options().badge) uses_.hellos.introduce_again();
   judge_all();
   for (const auto& space : uses_.catalog.all()) compare_with_events(space->replica);
-}
-
-void WallClocks::note_event_time(const Peer& writer, std::int64_t base) {
-  std::optional<std::int64_t>& known = uses_.peers.edit(writer).clock.base;
-  const bool is_news = !known || shows_same(*known) != shows_same(base);
-  known = base;
-  if (is_news) judge_all();
 }
 
 std::vector<std::string> WallClocks::repaired(Now at) const {

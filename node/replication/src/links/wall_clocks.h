@@ -37,8 +37,6 @@ class WallClocks : Part {
   // Records the time that a peer reports. `asked`: it came with the answer to a challenge, so it is
   // recent.
   void note(const Peer& peer, std::uint64_t wall_millis, bool asked);
-  // A peer that does not state its clock is judged by the times of its events.
-  void note_event_time(const Peer& writer, std::int64_t base);
   // If the local clock has jumped or drifted, announces it to the peers and compares again. Also
   // corrects provisional TTLs, before an input can find them expired.
   void watch_own();

@@ -85,7 +85,6 @@ Grant DeviceIndex::grant_for(const std::string& name) const {
     grant.proof_for = options().name;
   }
   grant.hub_list = hub_list;
-  grant.are_replicas_upgraded = are_replicas_upgraded;
   grant.siblings = linked_devices(grant.permissions.site);
   if (grant.siblings.erase(name) == 0) grant.siblings.clear();
   // It learns no name of a space that only the sibling may write.
@@ -132,11 +131,8 @@ void DeviceIndex::index(const std::string& name, const DeviceRecord& record,
                         std::map<std::string, Site>& former_sites) {
   const std::optional<Permissions> permissions =
       permissions_of(options().devices, record.alias.empty() ? name : record.alias);
-  earlier_devices_.erase(name);
   if (!permissions) return;
   const bool is_active = !record.is_revoked && !record.links.empty();
-  const DeviceRecord::Holdings* holdings = holdings_of(name);
-  if (is_active && (holdings == nullptr || !holdings->is_upgraded)) earlier_devices_.insert(name);
   for (const std::string& pattern : permissions->write) {
     auto& writers =
         pattern.find('*') == std::string::npos ? writers_by_space_ : writers_by_pattern_;
@@ -175,8 +171,7 @@ void DeviceIndex::note_contact(const std::string& name, const std::string& conta
 
 // The pattern of an earlier rule stays until the device reports, under its current rule, that it
 // has no such space.
-void DeviceIndex::note_holdings(const std::string& name, const DeviceReport* report,
-                                bool is_upgraded) {
+void DeviceIndex::note_holdings(const std::string& name, const DeviceReport* report) {
   const DeviceRecord::Holdings none;
   const DeviceRecord::Holdings* found = holdings_of(name);
   const DeviceRecord::Holdings& known = found != nullptr ? *found : none;
@@ -203,10 +198,8 @@ void DeviceIndex::note_holdings(const std::string& name, const DeviceReport* rep
   } else if (!is_of_predecessor) {
     holdings.attachments = known.attachments;
   }
-  holdings.is_upgraded = is_upgraded;
   if (holdings.spaces == known.spaces && holdings.erased == known.erased &&
-      holdings.attachments == known.attachments && is_upgraded == known.is_upgraded &&
-      !is_of_predecessor) {
+      holdings.attachments == known.attachments && !is_of_predecessor) {
     return;
   }
   holdings.noted_at_millis = std::max({wall_millis(), known.noted_at_millis + 1, enrolled_at});

@@ -42,8 +42,6 @@ class DeviceIndex : Part {
   bool has_attachment(const std::string& name, std::uint64_t id) const;
   // The devices that have connected, are not revoked, and may write the space.
   std::vector<std::string> writers_of(const std::string& space) const;
-  // Whether a device that has connected, and is not revoked, last ran a release before 0.3.0.
-  bool has_earlier_release() const { return !earlier_devices_.empty(); }
   // The devices of a site that sync with each other.
   Site linked_devices(const std::string& site) const;
 
@@ -54,12 +52,11 @@ class DeviceIndex : Part {
   void note_link(const std::string& name, bool is_up);
   void note_contact(const std::string& name, const std::string& contact);
   // `report` is null if the device has sent none.
-  void note_holdings(const std::string& name, const DeviceReport* report, bool is_upgraded);
+  void note_holdings(const std::string& name, const DeviceReport* report);
 
   DeviceRecords records;
-  bool may_lack_revocations = false;   // so no device is admitted (cluster/revocation_check.h)
-  HubList hub_list;                    // for the grants
-  bool are_replicas_upgraded = false;  // likewise
+  bool may_lack_revocations = false;  // so no device is admitted (cluster/revocation_check.h)
+  HubList hub_list;                   // for the grants
   // Observations are written in batches, at `write_at` or later.
   std::map<std::string, DeviceRecord::Link> unwritten_links;
   std::map<std::string, std::string> unwritten_contacts;
@@ -78,7 +75,6 @@ class DeviceIndex : Part {
   Writers writers_by_space_;
   Writers writers_by_pattern_;
   std::map<std::string, Site> sites_;
-  std::set<std::string> earlier_devices_;
 };
 
 }  // namespace rejoin::node

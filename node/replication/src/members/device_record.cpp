@@ -56,11 +56,10 @@ struct StoredHoldings {
   std::vector<Erased> erased;
   std::uint64_t noted_at_millis = 0;
   std::vector<std::uint64_t> attachments;
-  bool is_upgraded = false;
 
   template <class Codec>
   void transcode(Codec& codec) {
-    codec(spaces, erased, noted_at_millis, attachments, is_upgraded);
+    codec(spaces, erased, noted_at_millis, attachments);
   }
 };
 
@@ -152,7 +151,6 @@ DeviceRecord read(const MapView& stored) {
     DeviceRecord::Holdings holdings{std::move(one.spaces), {}, one.noted_at_millis};
     for (auto& [space, requests] : one.erased) holdings.erased[space] = std::move(requests);
     holdings.attachments = std::move(one.attachments);
-    holdings.is_upgraded = one.is_upgraded;
     record.holdings = std::move(holdings);
   }
   return record;
@@ -204,8 +202,7 @@ Status write_contact(MapRef record, const std::string& contact) {
 }
 
 Status write_holdings(MapRef record, const DeviceRecord::Holdings& holdings) {
-  StoredHoldings stored{
-      holdings.spaces, {}, holdings.noted_at_millis, holdings.attachments, holdings.is_upgraded};
+  StoredHoldings stored{holdings.spaces, {}, holdings.noted_at_millis, holdings.attachments};
   for (const auto& [space, requests] : holdings.erased) stored.erased.push_back({space, requests});
   return record.reg(holdings_field).set(encode(std::move(stored)));
 }

@@ -1,8 +1,7 @@
 // How a DeviceRecord is stored in devices_space (docs/internals/formats.md, "System spaces").
 //
-// Hubs of release 0.2.0 know only the registers `key` and `invitation` and the flag `revoked`. Each
-// write of `key` or `revoked` is therefore accompanied by a register that describes it, and one
-// without a description has the meaning that it had in that release.
+// Each write of `key` or `revoked` is accompanied by a register that describes it. The records that
+// release 0.2.0 has stored lack these, and their revocations apply to every key of the name.
 #pragma once
 
 #include <cstdint>

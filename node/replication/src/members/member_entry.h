@@ -16,8 +16,7 @@ namespace rejoin::node {
 // One value, as text: there is one for every member at every member, and a register for each thing
 // that it says would take more than all else that is known of it. Lines: the endpoint, the region,
 // "leaf" where it cannot be dialled, then each space that it has and some neighbour lacks. Empty
-// ones at the end are left out. Capabilities are listed as spaces with the reserved prefix, which
-// earlier releases ignore.
+// ones at the end are left out. Its roles are listed as spaces with the reserved prefix.
 class MemberEntry {
  public:
   explicit MemberEntry(std::string_view text) {
@@ -69,11 +68,6 @@ class MemberEntry {
     return has;
   }
 
-  static constexpr std::string_view deleting_capability = "rejoin.delete";
-  // The same release introduced both, so one line announces them.
-  static constexpr std::string_view sorted_set_capability = deleting_capability;
-  // Also of its devices (peers/upgrade.h).
-  static constexpr std::string_view upgraded_capability = "rejoin.level=3";
   static constexpr std::string_view rebasing_capability = "rejoin.rebase";
   bool rebases() const { return leaf && has_space(rebasing_capability); }
   // Followed by the milliseconds for which this hub waits for its devices.

@@ -57,19 +57,6 @@ MemberEntry MemberList::entry_of(const std::string& name) const {
   return MemberEntry(found == entries.end() ? std::string_view() : found->second);
 }
 
-std::set<std::string> MemberList::lacking(std::string_view capability) const {
-  std::set<std::string> found;
-  if (is_device()) return found;  // a cluster with devices has no earlier release
-  for (const std::string& name : awaited()) {
-    if (!entries.contains(name)) found.insert(name);
-  }
-  for (const auto& [name, entry] : entries) {
-    if (!MemberEntry(entry).has_space(capability)) found.insert(name);
-  }
-  found.erase(options().name);
-  return found;
-}
-
 bool MemberList::is_first_running() const {
   const auto first = std::ranges::find_if(entries, [&](const auto& member) {
     const MemberEntry entry(member.second);

@@ -49,8 +49,6 @@ class MemberList : Part {
   MemberEntry entry_of(const std::string& name) const;  // empty if it has none
   Life life_of(const std::string& member) const { return liveness.of(member); }
   std::uint64_t liveness_hash() const { return has_overlay() ? liveness.hash() : 0; }
-  // The other members that have not announced a capability of MemberEntry. O(members).
-  std::set<std::string> lacking(std::string_view capability) const;
   // Whether this is the first running member that is not a leaf. It acts for the whole cluster.
   bool is_first_running() const;
 

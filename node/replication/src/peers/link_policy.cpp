@@ -68,9 +68,7 @@ LinkPolicy link_policy(const Part& node, const MemberList& members, const std::s
   const bool is_spoke = facts.is_leaf && policy.patience != never;
   policy.on_tree = policy.trusted ? is_spoke || !members.has_full_mesh() : policy.dependent;
 
-  policy.level = std::min(facts.level.value_or(policy.level), node.options().protocol_level);
   policy.takes_copies = facts.takes_copies;
-  policy.takes_attachments = facts.takes_attachments && policy.primary;
   return policy;
 }
 

@@ -26,9 +26,7 @@ struct LinkFacts {
   std::string alias = {};      // DeviceRecord::alias
 
   // From its last hello.
-  std::optional<transport::ProtocolLevel> level = {};
   bool takes_copies = false;
-  bool takes_attachments = false;
   std::optional<transport::Terms> terms = {};  // without the grant
 };
 
@@ -65,9 +63,7 @@ struct LinkPolicy {
   Micros patience = never;  // after this absence, the leaf at one end must rebase
 
   // ---- Messages ----
-  transport::ProtocolLevel level = transport::ProtocolLevel::base;
   bool takes_copies = false;
-  bool takes_attachments = false;
 
  private:
   bool allows(std::string_view space, bool writes) const;

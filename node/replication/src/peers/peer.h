@@ -114,14 +114,14 @@ struct Peer {
     bool is_urgent = false;  // as a candidate, it is asked to make room
     std::string endpoint;
     Micros candidate_since{0};
-    Micros dialled_at{0};             // at `endpoint`
-    int endpoint_changes = 0;         // since it was first dialled
+    Micros dialled_at{0};                      // at `endpoint`
+    int endpoint_changes = 0;                  // since it was first dialled
     std::optional<std::string> next_endpoint;  // that waits for its turn
-    Micros asked_at = never;          // when the first request since then was sent
-    Micros accepted_after{0};         // from that request until it became a neighbour
-    Micros parted_at{-1};             // when it was told that it is no neighbour
-    Micros refused_at{-1};            // when it was told about leaves_max
-    std::uint64_t sent_liveness = 0;  // the hash of the rumours that it was last sent
+    Micros asked_at = never;                   // when the first request since then was sent
+    Micros accepted_after{0};                  // from that request until it became a neighbour
+    Micros parted_at{-1};                      // when it was told that it is no neighbour
+    Micros refused_at{-1};                     // when it was told about leaves_max
+    std::uint64_t sent_liveness = 0;           // the hash of the rumours that it was last sent
     Micros sent_liveness_at{0};
   } overlay;
   bool is(Standing standing) const { return overlay.standing == standing; }
@@ -133,7 +133,6 @@ struct Peer {
     std::uint64_t store = 0;
     std::uint64_t cluster = 0;
     Micros cluster_refused_at = never;
-    bool is_too_old = false;  // its last hello was below every supported protocol level
     bool owns_ids = false;
     bool is_introduced = false;     // it has this node's current introduction
     bool reports_our_name = false;  // it knows another process with this node's name
@@ -144,7 +143,6 @@ struct Peer {
 
   // ---- Its wall clock minus the monotonic clock here, in ms ----
   struct WallClock {
-    bool is_stated = false;                // in its hellos; otherwise inferred from its events
     std::optional<std::int64_t> base;      // links/wall_clocks.h
     std::optional<std::int64_t> answered;  // the same, from its last answer to a challenge
     std::int64_t stated = 0;               // from its last hello

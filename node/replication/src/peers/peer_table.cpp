@@ -128,6 +128,26 @@ const Peer* PeerTable::add_stranger(const std::string& name) {
   return is_answering ? nullptr : &reuse(*oldest, name);
 }
 
+// ---- Other protocol versions ----
+
+void PeerTable::note_other_protocol(const std::string& name) {
+  constexpr std::size_t names_max = 1024;  // beyond which only members are recorded
+  const Peer* peer = find(name);
+  if (peer != nullptr && peer->alive) return;  // the message may be from its previous process
+  if (other_protocols.size() < names_max || other_protocols.contains(name) ||
+      members_.entries.contains(name) || members_.roster.place_of(name)) {
+    other_protocols[name] = now();
+  }
+}
+
+// In an overlay, an upgraded member may never contact this node again, and is just believed alive.
+bool PeerTable::awaits_upgrade(const std::string& name) const {
+  const auto refused = other_protocols.find(name);
+  if (refused == other_protocols.end()) return false;
+  return !members_.has_overlay() || members_.life_of(name) != Life::alive ||
+         now() - refused->second < options().member_away_after;
+}
+
 // ---- Twins ----
 
 // A process that was just confirmed is not alive until it has become a neighbour.

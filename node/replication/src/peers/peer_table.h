@@ -6,6 +6,7 @@
 
 #include <boost/container/flat_map.hpp>
 #include <deque>
+#include <map>
 #include <set>
 #include <span>
 #include <string>
@@ -112,6 +113,13 @@ class PeerTable : Part {
   // The sync window has held back routine traffic to the peer.
   void defer_round(const Peer& peer) { deferred_.insert(peer.slot); }
   std::set<Slot> take_deferred() { return std::exchange(deferred_, {}); }
+
+  // ---- Nodes that were refused for their protocol version ----
+  void note_other_protocol(const std::string& name);
+  // Such a member accepts writes, which arrive after its upgrade. So no timeout gives it up.
+  bool awaits_upgrade(const std::string& name) const;
+  // The time of each one's last refusal. An entry is erased when the node speaks this protocol.
+  std::map<std::string, Micros> other_protocols;
 
   // ---- Diagnostics ----
   void note_flaw(const Peer& peer, std::string what);

@@ -61,8 +61,6 @@ Status adopt(Step& step, const Peer& peer, const std::string& header, const Delt
   const std::string name = staging_name(step.replica.name);
   const Clock before = step.document.clock_with_retired();
   REJOIN_TRY_ASSIGN(Document copy, staged::open(step, name, header));
-  // Its journal lacks the cells that survive a subtree removal, which a partial copy relies on.
-  if (peer.policy.level < transport::ProtocolLevel::ranges) REJOIN_TRY(forget_deleted_keys(copy));
   REJOIN_TRY(replace_by(step, std::move(copy), name));
   step.append_now(
       DropRecord{copies::duplicate_name(step.replica.name)});  // a crash may have left it
@@ -113,7 +111,7 @@ Status advance(Step& step, const Peer& peer, Replica::Merge& merge) {
   const std::string name = copies::duplicate_name(step.replica.name);
   REJOIN_TRY_ASSIGN(Document opened, staged::open(step, name, merge.header));
   REJOIN_TRY(merge.join->begin(step.document, std::move(opened), merge.is_rebase,
-                               merge::removed_min(step, peer)));
+                               merge::removed_min(step)));
   merge.phase = Phase::joining;
   return {};
 }

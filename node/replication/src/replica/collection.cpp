@@ -139,7 +139,8 @@ std::optional<Seen> seen_by_members(Step& step, bool awaits_stability) {
     const Progress* progress = peer ? step.replica.find(*peer) : nullptr;
     const bool has_stored = progress && progress->has_stored;
     const bool is_vouched_for = round_vouches && !has_stored;
-    const bool is_away = !is_vouched_for && step.node.peers.is_away(peer);
+    const bool awaits_upgrade = step.node.peers.awaits_upgrade(member);
+    const bool is_away = !is_vouched_for && !awaits_upgrade && step.node.peers.is_away(peer);
     if ((!peer || !peer->alive) && !is_vouched_for && awaits_stability) {
       step.replica.garbage.away_at =
           step.now() + std::max(step.options().exchange_interval,
@@ -147,7 +148,7 @@ std::optional<Seen> seen_by_members(Step& step, bool awaits_stability) {
     }
     seen.are_all_present = seen.are_all_present && !is_away;
     if (is_away) report_blocker(step, member);
-    if (!peer && asks_only_peers) continue;
+    if (!peer && asks_only_peers && !awaits_upgrade) continue;
     if (!has_stored && !is_away && !round) return std::nullopt;
     const Clock none;
     const Clock& stored = has_stored ? *progress->stored : none;

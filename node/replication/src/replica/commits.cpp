@@ -1,10 +1,7 @@
 #include "replica/commits.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "peers/upgrade.h"
-#include "rejoin/crdt/history.h"
 #include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/value.h"
@@ -67,24 +64,6 @@ void record(Step& step, const EventPtr& event, const Dot& retired, bool is_held)
 
 }  // namespace
 
-std::set<std::string> earlier_members(const NodeView& node) {
-  std::set<std::string> names = node.members.lacking(MemberEntry::sorted_set_capability);
-  // A peer's hello is more recent than its entry, because it may have just joined.
-  for (const Peer& peer : node.peers.all()) {
-    if (peer.policy.level >= transport::ProtocolLevel::sorted_sets) names.erase(peer.name);
-  }
-  return names;
-}
-
-Status check_sorted_set_support(const NodeView& node) {
-  const std::set<std::string> lacking = earlier_members(node);
-  if (lacking.empty()) return {};
-  return make_error(ErrorCode::unsupported_version,
-                    "cannot create a sorted set: member '" + *lacking.begin() +
-                        "' has not announced that it supports them; upgrade it and let it "
-                        "connect, or remove it from the cluster");
-}
-
 // ---- Without a step ----
 
 Status check_metadata(const std::string& space, const std::string& author,
@@ -99,18 +78,10 @@ Status check_metadata(const std::string& space, const std::string& author,
                     space);
 }
 
-Status lend(Transaction& transaction, const SortedSetSupport& support,
-            std::function<bool()> upgrade_check, const Write& write) {
-  guard_sorted_sets(transaction, std::cref(support));
-  set_upgrade_check(transaction, std::move(upgrade_check));
-  return lend_transaction(transaction, write);
-}
-
 Result<Written> run_transaction(Document& document, TransactionOptions options,
-                                const SortedSetSupport& support, const Write& write) {
+                                const Write& write) {
   const Dot retired{document.self(), document.retired().get(document.self())};
   Transaction transaction = document.begin(std::move(options));
-  list_retired_ids_if(transaction, [&] { return !support().ok(); });
   Status status;
   if (Status loaded = catch_load_error([&] { status = write(transaction); }); !loaded.ok()) {
     status = std::move(loaded);
@@ -134,14 +105,8 @@ Result<Committed> transact(Step& step, const std::string& author, const std::str
                            const Write& write) {
   REJOIN_TRY(check_metadata(step.replica.name, author, note));
   REJOIN_TRY(check_writable(step));
-  const SortedSetSupport support = [&] { return check_sorted_set_support(step.node); };
-  const auto is_upgraded = [&] {
-    const NodeView& node = step.node;
-    return are_replicas_upgraded(step.context(), node.members, node.devices, node.peers);
-  };
-  return commit(step, author, note, [&](Transaction& transaction) {
-    return lend(transaction, support, is_upgraded, write);
-  });
+  return commit(step, author, note,
+                [&](Transaction& transaction) { return lend_transaction(transaction, write); });
 }
 
 Result<Committed> commit(Step& step, const std::string& author, const std::string& note,
@@ -155,9 +120,8 @@ Result<Committed> commit(Step& step, const std::string& author, const std::strin
 
 Result<Written> write_to(Step& step, Document& document, const std::string& author,
                          const std::string& note, const Write& write) {
-  return run_transaction(
-      document, {step.context().clock.tick(step.wall_millis()), author, note},
-      [&] { return check_sorted_set_support(step.node); }, write);
+  return run_transaction(document, {step.context().clock.tick(step.wall_millis()), author, note},
+                         write);
 }
 
 void record_written(Step& step, const Written& written) {
@@ -170,13 +134,6 @@ void record_written(Step& step, const Written& written) {
 // It may leave before it is durable, because repeating the write produces the same event.
 Result<Committed> take_up(Step& step, const EventPtr& event) {
   if (Status writable = check_writable(step); !writable.ok()) return writable.error();
-  const bool has_sorted_set = std::ranges::any_of(paths_of(*event), [](const Path& path) {
-    return std::ranges::count(path.steps(), Type::sorted_set, &rejoin::Step::type) > 0;
-  });
-  if (Status supported = has_sorted_set ? check_sorted_set_support(step.node) : Status();
-      !supported) {
-    return supported.error();
-  }
   const Dot retired{event->writer(), step.document.retired().get(event->writer())};
   const Result<Applied> applied = step.document.apply(*event);
   if (!applied.ok()) return applied.error();

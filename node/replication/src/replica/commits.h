@@ -2,7 +2,6 @@
 #pragma once
 
 #include <functional>
-#include <set>
 #include <string>
 
 #include "replica/step.h"
@@ -18,13 +17,8 @@ struct Written {
 
 // ---- Without a step: a Lease uses these too ----
 
-using SortedSetSupport = std::function<Status()>;  // returns check_sorted_set_support()
 Status check_metadata(const std::string& space, const std::string& author, const std::string& note);
-Result<Written> run_transaction(Document& document, TransactionOptions options,
-                                const SortedSetSupport& support, const Write& write);
-// Runs the application's `write`, with the checks that the core's own writes do not need.
-Status lend(Transaction& transaction, const SortedSetSupport& support,
-            std::function<bool()> upgrade_check, const Write& write);
+Result<Written> run_transaction(Document& document, TransactionOptions options, const Write& write);
 
 // ---- In a step ----
 
@@ -44,9 +38,5 @@ Result<Written> write_to(Step& step, Document& document, const std::string& auth
 void record_written(Step& step, const Written& written);
 // Commits an event that every node derives alike (Core::take_up).
 Result<Committed> take_up(Step& step, const EventPtr& event);
-
-// The members that may be below ProtocolLevel::sorted_sets.
-std::set<std::string> earlier_members(const NodeView& node);
-Status check_sorted_set_support(const NodeView& node);
 
 }  // namespace rejoin::node::commits

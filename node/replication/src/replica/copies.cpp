@@ -67,10 +67,8 @@ void send_page(Step& step, const Peer& peer, const std::string& position) {
   const Position current_at =
       progress.copy.current_at ? *progress.copy.current_at : checkpoint_if_behind(step);
   progress.copy.current_at = current_at;
-  const bool is_earlier = peer.policy.level < transport::ProtocolLevel::ranges;
-  const auto read = [is_earlier, position,
-                     bytes = page_bytes(step, peer)](const Document& document) {
-    return (is_earlier ? copy_page_for_earlier_release : copy_page)(document, position, bytes);
+  const auto read = [position, bytes = page_bytes(step, peer)](const Document& document) {
+    return copy_page(document, position, bytes);
   };
   const auto resume = [position](Step& later, const Peer* to, bool has_slot) {
     if (has_slot) send_page(later, *to, position);
@@ -112,10 +110,7 @@ bool takes_copy_from(const Step& step, const Peer& peer) {
   const Progress* progress = step.replica.find(peer);
   if (step.replica.repair) return step.replica.repair->peer == peer.name && policy.primary;
   if (!policy.primary || (progress && progress->staleness.is_stale)) return false;
-  // A device of release 0.2.0 would upload all of its cells.
-  const bool may_upload =
-      policy.may_write(step.replica.name) && policy.level >= transport::ProtocolLevel::ranges;
-  if (!policy.trusted && !may_upload) return false;
+  if (!policy.trusted && !policy.may_write(step.replica.name)) return false;
   if (staleness::is_level(step, peer) || staleness::wants_rebase(step, peer)) return true;
   return policy.trusted &&
          ((progress && progress->has(step.document.clock())) || step.is_read_only());
@@ -124,9 +119,8 @@ bool takes_copy_from(const Step& step, const Peer& peer) {
 // A small replica asks a trusted peer for a complete copy, which it can adopt without a merge.
 std::string first_position(const Step& step, const Peer& peer) {
   const bool is_small = total_bytes(step.document) <= step.options().delta_bytes_max;
-  if (peer.policy.level < transport::ProtocolLevel::ranges || (is_small && peer.policy.trusted) ||
-      !staleness::is_level(step, peer) || !step.replica.copy.repair_from.empty() ||
-      step.replica.repair) {
+  if ((is_small && peer.policy.trusted) || !staleness::is_level(step, peer) ||
+      !step.replica.copy.repair_from.empty() || step.replica.repair) {
     return {};
   }
   std::string position = partial_copy_position(step.document);

@@ -67,10 +67,6 @@ struct StoreSyncTime {
   std::int64_t millis = 0;
   bool is_urgent = false;  // it does not wait for the sync window
 };
-struct EventTime {  // of a peer that does not state its clock
-  Slot peer = 0;
-  std::int64_t base = 0;
-};
 struct HeldCounted {  // with another result than before
   DeviceIndex::HeldCounts counts;
 };
@@ -82,7 +78,7 @@ struct BalancesRead {
   Balances balances;
 };
 using Any = std::variant<MembersChanged, DevicesChanged, ReviewWriter, LineageLost, ClaimsConfirmed,
-                         SpaceAbsent, RoundStalled, ShutOut, StoreSyncTime, EventTime, HeldCounted,
+                         SpaceAbsent, RoundStalled, ShutOut, StoreSyncTime, HeldCounted,
                          HoldLocally, BalancesRead>;
 }  // namespace cluster_effect
 

@@ -1,7 +1,6 @@
 #include "replica/events.h"
 
 #include <algorithm>
-#include <cstdlib>
 
 #include "replica/copies.h"
 #include "replica/push.h"
@@ -16,29 +15,9 @@ namespace {
 
 enum class Outcome : std::uint8_t { applied, duplicate, missing, refused };
 
-// A peer that does not state its clock is judged by the times of its events.
-void note_time(Step& step, const Event& event, const Peer& from) {
+void note_time(Step& step, const Event& event) {
   if (!step.context().clock.observe(event.time(), step.wall_millis()))
     ++step.counters().times_ahead;
-  if (!from.policy.trusted) return;
-  const auto is_writer = [&](const Peer& peer) {
-    const Progress* progress = step.replica.find(peer);
-    return progress && progress->writer == event.writer();
-  };
-  const auto lead = static_cast<std::int64_t>(event.time().millis() - step.wall_millis());
-  const std::int64_t tolerated = step.options().clock_ahead_max.count();
-  if (lead < -tolerated) return;  // it may have been in transit for long
-  const Peer* writer = &from;
-  if (lead > tolerated) {  // it may have been relayed
-    const auto& peers = step.node.peers.all();
-    if (const auto found = std::ranges::find_if(peers, is_writer); found != peers.end())
-      writer = &*found;
-  } else if (from.clock.is_stated || !is_writer(from)) {
-    return;
-  }
-  if (writer->clock.is_stated) return;
-  step.effects.cluster.emplace_back(
-      cluster_effect::EventTime{writer->slot, base_of({step.now(), event.time().millis()})});
 }
 
 Outcome apply(Step& step, const EventPtr& event, const Peer& from) {
@@ -78,7 +57,7 @@ Outcome apply(Step& step, const EventPtr& event, const Peer& from) {
 
   if (step.is_counted()) ++step.counters().events_applied;
   retired_ids::note_restored(step, retired);
-  note_time(step, *event, from);
+  note_time(step, *event);
   progress.learn(event->id());
   progress.acks.is_wanted = true;
   if (step.replica.durable) step.append(RecordKind::event, event->encoded());

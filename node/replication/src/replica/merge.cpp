@@ -22,8 +22,6 @@ namespace rejoin::node::merge {
 
 namespace {
 
-// How long the records of reinsertions by 0.2.0 are kept, as in that release.
-constexpr int shared_for_patiences = 100;
 constexpr int attempts_max = 3;  // if reading from the disk fails
 
 // `join` is Document::join() or its equivalent in a rebase. Returns whether the delta was applied.
@@ -62,7 +60,7 @@ bool is_failed_read(const Result<Applied>& joined) {
 
 void rebase_on(Step& step, const Peer& peer, const Delta& upstream, std::size_t bytes) {
   const Clock unsent = step.document.clock().beyond(upstream.clock);
-  Rebase rebase(step.document, upstream, removed_min(step, peer));
+  Rebase rebase(step.document, upstream, removed_min(step));
   if (!may_rebase(step, peer, rebase)) return;
   bool has_joined = false;
   const Status merged = catch_load_error([&] {
@@ -124,11 +122,8 @@ void note_joined(Step& step, const Peer& peer, const Delta& delta, std::size_t b
   }
 }
 
-// With a margin for the removals during the upload. Release 0.2.0 compacts every sequence.
-std::size_t removed_min(const Step& step, const Peer& peer) {
-  if (peer.policy.level < transport::ProtocolLevel::ranges) return 0;
-  return step.options().compact_after_removals / 2;
-}
+// With a margin for the removals during the upload.
+std::size_t removed_min(const Step& step) { return step.options().compact_after_removals / 2; }
 
 bool may_rebase(Step& step, const Peer& peer, const Rebase& rebase) {
   // A state that lacks some of these arrived late. A rebase on it would treat them as unsent.
@@ -142,10 +137,8 @@ bool may_rebase(Step& step, const Peer& peer, const Rebase& rebase) {
 void end_rebase(Step& step, const Peer& peer, Rebase& rebase, const Clock& unsent) {
   Replica& replica = step.replica;
   Result<std::size_t> held = std::size_t{0};
-  const std::chrono::milliseconds shared_for(shared_for_patiences *
-                                             staleness::whole_millis(peer.policy.patience));
   const auto restore = [&](Transaction& transaction) {
-    return Status(held = rebase.restore(transaction, step.options().name, shared_for));
+    return Status(held = rebase.restore(transaction, step.options().name));
   };
   for (int failures = 0; failures < attempts_max && !rebase.is_restored();) {
     const Status done = commits::commit(step, "rejoin.rebase", "restores offline writes", restore);

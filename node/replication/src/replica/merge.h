@@ -17,7 +17,7 @@ void join(Step& step, const Peer& peer, const Delta& delta, std::size_t bytes); 
 void note_joined(Step& step, const Peer& peer, const Delta& delta, std::size_t bytes,
                  const Clock& before);
 // From how many removed elements on a rebase must expect the peer to compact a sequence.
-std::size_t removed_min(const Step& step, const Peer& peer);
+std::size_t removed_min(const Step& step);
 // If it returns false, it has arranged for another attempt.
 bool may_rebase(Step& step, const Peer& peer, const Rebase& rebase);
 // Follows the rebase's join. `unsent` are the writes that the peer lacked.

@@ -27,11 +27,10 @@ constexpr const char* repair_note = "holds diverged values";
 // ---- Deciding ----
 
 // Hubs win over leaves. Between other members the greater hash wins, so that one state spreads in
-// any topology. Release 0.2.0 never yields, and two of its nodes could pull this one back and
-// forth.
+// any topology.
 bool must_yield(const Step& step, const Peer& peer, const StateHash& theirs) {
   if (peer.policy.patience != never) return step.is_rebasing_leaf();
-  return peer.policy.level >= transport::ProtocolLevel::ranges && theirs > step.document.hash();
+  return theirs > step.document.hash();
 }
 
 bool has_own_writes(const Step& step, const Clock& writes) {
@@ -219,7 +218,7 @@ Micros request(Step& step, const Peer& peer, Replica::Repair& repair) {
     end(step);
     return never;
   }
-  if (!copies::request(step, peer) && peer.policy.level >= transport::ProtocolLevel::ranges)
+  if (!copies::request(step, peer))
     step.send(peer, transport::Copy{step.replica.name, transport::Copy::Kind::state});
   return repair.request_at;
 }

@@ -41,7 +41,7 @@ bool is_uploading(const Step& step);
 bool wants_rebase(const Step& step, const Peer& peer);
 
 // On a hub: whether the leaf needs complete_until(), to give up writes of a read-only space that
-// are missing here or, in release 0.2.0, to rebase.
+// are missing here. A stale leaf gets it too.
 bool awaits_all_hubs(const Step& step, const Peer& leaf);
 // On a hub: until when it has the writes of all other hubs, by its wall clock; 1 if unknown.
 std::uint64_t complete_until(const Step& step);

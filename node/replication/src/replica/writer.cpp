@@ -124,7 +124,7 @@ Micros confirmed_at(const Step& step, const std::set<std::string>& confirmed_by,
     if (member == options.name || confirmed_by.contains(member)) continue;
     const Peer* peer = step.node.peers.find(member);
     if (peer && step.replica.is_absent_at(*peer)) continue;
-    if (peer && peer->alive)
+    if ((peer && peer->alive) || step.node.peers.awaits_upgrade(member))
       return step.now() + std::max(options.forget_after, options.peer_timeout);
     const Micros silent_since = step.now() - step.node.peers.silent_for(peer);
     latest = std::max(latest, std::max(silent_since, since) + options.forget_after);

@@ -35,7 +35,8 @@ bool yield_id(Step& step, const Peer& peer);
 // The peer has no write of this node's lineage that is missing here, and `durable` on its disk.
 void confirm(Step& step, const Peer& peer, const Clock& durable);
 // The time from which no witness needs to be waited for; a lower bound if it is in the future.
-// An unreachable witness gets `forget_after`, counted from `since` at the earliest.
+// An unreachable witness gets `forget_after`, counted from `since` at the earliest. One that was
+// refused for its protocol version is awaited until it answers.
 Micros confirmed_at(const Step& step, const std::set<std::string>& confirmed_by, Micros since);
 // Inherits the rights if that is safe. Returns when to review again.
 Micros review(Step& step, bool has_won_claim);

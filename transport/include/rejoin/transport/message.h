@@ -19,7 +19,8 @@
 
 namespace rejoin::transport {
 
-inline constexpr std::uint16_t protocol_version = 1;
+// Nodes with different versions refuse each other.
+inline constexpr std::uint16_t protocol_version = 4;
 inline constexpr std::size_t message_bytes_max = 80u << 20;  // one event at its largest, and change
 inline constexpr std::size_t chunk_bytes_max = 4u << 20;
 inline constexpr std::size_t name_bytes_max = 255;           // node, cluster and space names
@@ -77,28 +78,8 @@ struct Hello {
   std::uint64_t challenge = 0;            // drawn at random, to be answered
   std::uint64_t answer = 0;               // the receiver's challenge
   std::optional<Introduction> self = {};  // with it, the body is an `introduction` on the wire
-  bool takes_pieces = false;              // the sender knows Piece and PieceAck
-  bool takes_census = false;              // and Census
-  bool takes_copies = false;              // and Copy
-  bool takes_attachments = false;         // and Attachment
-  std::uint8_t level = 0;                 // a ProtocolLevel; 0 before release 0.3.0
+  bool takes_copies = false;              // the sender has a store for the pages of a Copy
 };
-
-// What a node can read. Each level includes the lower ones, and a link uses the lower of its ends'.
-enum class ProtocolLevel : std::uint8_t {
-  unsupported = 0,  // release 9b326ed
-  base = 1,         // release 761828f
-  sorted_sets = 2,  // release 0.2.0: also deleted spaces, and removals that omit retired ids
-  ranges = 3,       // release 0.3.0: also Range
-  latest = ranges,
-};
-
-// Infers the level of a release that does not state it.
-inline ProtocolLevel level_of(const Hello& hello) {
-  if (hello.level != 0) return static_cast<ProtocolLevel>(hello.level);
-  if (!hello.takes_pieces || !hello.takes_census) return ProtocolLevel::unsupported;
-  return hello.takes_attachments ? ProtocolLevel::sorted_sets : ProtocolLevel::base;
-}
 
 // What one end of a link on which nothing happens says of being silent.
 struct Pause {
@@ -114,7 +95,6 @@ struct Pause {
 struct Summary {
   StateHash of_all;
   std::uint32_t spaces = 0;
-  std::uint64_t view = 0;  // always 0, which makes earlier releases use stability rounds
   std::uint64_t life = 0;  // hash of what the sender believes of who is alive
   Pause pause = {};
 };
@@ -129,7 +109,6 @@ struct SpaceDigest {
 // Answer to a Summary that differs: one digest a space, in pages.
 struct Digests {
   std::vector<SpaceDigest> digests;
-  std::uint64_t view = 0;  // as in Summary
 };
 
 // Spaces are ordered by their position: the high word of the hash of their name. A range has those
@@ -182,7 +161,6 @@ struct ClockReport {
   StateHash state;
   bool want_reply = false;
   bool gap = false;
-  std::uint64_t view = 0;  // as in Summary
   // Of the ids that the clocks leave out, because all that they wrote is here and durable
   // (Document::retired_hash).
   StateHash retired = {};
@@ -330,17 +308,6 @@ struct History {
   std::vector<MissingWrites> lacking = {};
 };
 
-// Releases before 0.3.0 ask for parts of a state that another peer is sending. It is ignored.
-struct WantParts {
-  struct Part {
-    std::uint32_t number = 0;
-    std::uint64_t hash = 0;  // Delta::Part::hash
-  };
-  std::string space;
-  Partition partition;
-  std::vector<Part> parts;  // in the order in which they are to come
-};
-
 // Controls a disk-to-disk copy of a space. Each requested page comes as a transfer.
 //
 // A node that is about to drop its own copy sends a `check`, whose position names the writes that
@@ -382,7 +349,7 @@ struct Reject {
 
 using Body = std::variant<Hello, Summary, Digests, ClockReport, Events, Ack, Chunk, ChunkAck,
                           Reject, Sketch, SketchAnswer, Neighbour, Rumours, WantHistory, History,
-                          WantParts, Piece, PieceAck, Census, Copy, Attachment, Range>;
+                          Piece, PieceAck, Census, Copy, Attachment, Range>;
 
 struct Message {
   std::string cluster;            // nodes of different clusters do not mix
