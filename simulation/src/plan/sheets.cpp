@@ -72,9 +72,8 @@ std::string as_text(const Findings& findings) {
 // RFC 4180. No spreadsheet takes a name for a formula.
 std::string as_csv(const Figure& figure) {
   if (figure.number) return dumped(value_of(figure));
-  const std::string& value = figure.text;
-  std::string text = value.find_first_of("=+-@\t\r") == 0 ? "'" : "";
-  for (const char c : value) text.append(c == '"' ? 2 : 1, c);
+  std::string text = figure.text.find_first_of("=+-@\t\r") == 0 ? "'" : "";
+  for (const char c : figure.text) text.append(c == '"' ? 2 : 1, c);
   return text.find_first_of(",\"\r\n") == std::string::npos ? text : '"' + text + '"';
 }
 

@@ -104,7 +104,7 @@ Status end_merge(Step& step, const Peer& peer, Replica::Merge& merge) {
   return {};
 }
 
-Status advance(Step& step, const Peer& peer, Replica::Merge& merge) {
+Status advance(Step& step, Replica::Merge& merge) {
   if (merge.phase == Phase::duplicating) return duplicate(step, merge);
   if (merge.phase != Phase::opening)
     return merge.join->advance(step.document, staged::bytes_per_step(step));
@@ -122,7 +122,7 @@ Status continue_merge(Step& step, const Peer& peer, Replica::IncomingCopy& incom
     return make_error(ErrorCode::busy, "one of the replicas has become stale or current");
   CopyMerge& join = *merge.join;
   if (merge.phase == Phase::confirming && join.has_followed(step.document)) return {};
-  const Status advanced = advance(step, peer, merge);
+  const Status advanced = advance(step, merge);
   REJOIN_TRY(staged::tolerate_failed_read(step, incoming, advanced));
 
   if (merge.phase == Phase::joining && join.is_done()) {
