@@ -11,7 +11,7 @@
 
 namespace rejoin::node::sqlite {
 
-inline void rewrite_in_format_5(const std::string& path, const char* vfs) {
+inline void rewrite_in_format_5(const std::string& path, const std::string& vfs) {
   const auto database = Connection::open(path, SQLITE_OPEN_READWRITE, vfs).value();
   database->execute("DROP INDEX spaces_by_name;DROP INDEX log_by_space;PRAGMA user_version=5")
       .value();
@@ -37,7 +37,7 @@ struct AllRows : ScanVisitor {
 };
 
 // Formats 1 and 2 have the same tables.
-inline void rewrite_in_format_3(const std::string& path, const char* vfs) {
+inline void rewrite_in_format_3(const std::string& path, const std::string& vfs) {
   const auto database = Connection::open(path, SQLITE_OPEN_READWRITE, vfs).value();
   AllRows all;
   const RootRow root = scan(*database, all).value();

@@ -404,7 +404,7 @@ TEST(SpaceLookup, an_update_that_is_rolled_back_during_a_pause_writes_nothing_mo
       sqlite::Connection::open("/store/rejoin.db", SQLITE_OPEN_READWRITE, disk.name()).value();
   const auto updated =
       sqlite::update_snapshot(sqlite3_vfs_find(disk.name().c_str()), *connection, changes, {9, 9},
-                              {6, 1000, 1000}, [&](const std::function<void()>& work) {
+                              {1000, 1000}, [&](const std::function<void()>& work) {
                                 work();
                                 (void)connection->execute("ROLLBACK");
                               });
