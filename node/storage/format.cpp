@@ -65,8 +65,8 @@ std::vector<const char*> schema_of(std::int64_t format) {
         "CREATE TABLE cells(space INTEGER, key BLOB, checksum INTEGER, bytes BLOB, "
         "PRIMARY KEY(space, key)) WITHOUT ROWID");
   }
-  if (format >= catalog_format_version) {
-    schema.insert(schema.end(), catalog_format_indexes.begin(), catalog_format_indexes.end());
+  if (format >= format_version) {
+    schema.insert(schema.end(), table_indexes.begin(), table_indexes.end());
   }
   return schema;
 }

@@ -93,7 +93,6 @@ TEST(Run, seeds_of_encrypted_disk_faults_pass) { expect_seeds_pass("encrypted_di
 TEST(Run, seeds_of_edge_link_pass) { expect_seeds_pass("edge_link", 10); }
 TEST(Run, seeds_of_mixed_versions_pass) { expect_seeds_pass("mixed_versions", 10); }
 TEST(Run, seeds_of_sorted_sets_pass) { expect_seeds_pass("sorted_sets", 10); }
-TEST(Run, seeds_of_half_upgraded_pass) { expect_seeds_pass("half_upgraded", 10); }
 TEST(Run, seeds_of_many_spaces_pass) { expect_seeds_pass("many_spaces", 10); }
 TEST(Run, seeds_of_dormant_spaces_pass) { expect_seeds_pass("dormant_spaces", 20); }
 TEST(Run, seeds_of_large_backlogs_pass) { expect_seeds_pass("large_backlogs", 20); }
@@ -101,7 +100,6 @@ TEST(Run, seeds_of_spending_pass) { expect_seeds_pass("spending", 10); }
 TEST(Run, seeds_of_tiny_memory_pass) { expect_seeds_pass("tiny_memory", 4); }
 TEST(Run, seeds_of_device_backlogs_pass) { expect_seeds_pass("device_backlogs", 60); }
 TEST(Run, seeds_of_removed_spaces_pass) { expect_seeds_pass("removed_spaces", 30); }
-TEST(Run, seeds_of_rolling_upgrade_pass) { expect_seeds_pass("rolling_upgrade", 10); }
 TEST(Run, seeds_of_sync_windows_pass) { expect_seeds_pass("sync_windows", 10); }
 TEST(Run, seeds_of_overlay_pass) { expect_seeds_pass("overlay", 6); }
 TEST(Run, seeds_of_small_overlay_pass) { expect_seeds_pass("small_overlay", 10); }

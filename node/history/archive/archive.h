@@ -232,9 +232,6 @@ class Archive {
     bool needs_whole_checkpoint = false;
   };
   WindowDue window_due(const std::string& space) const;
-  // Stores the clocks that earlier releases expect for every writer before a window.
-  Status downgrade();
-  Status join_sequences();  // for release 0.2.0 and earlier ones
   // A window moves from one checkpoint of the storage to another. Whether it needs one now.
   enum class Checkpoint : std::uint8_t { none, of_changes, whole };
   Checkpoint wanted_checkpoint(const std::string& space, HybridTime now) const;

@@ -13,9 +13,8 @@
 namespace rejoin::node::s3 {
 namespace {
 
-constexpr int manifest_format = 1;
-// Release 0.2.0 must not restore a catalog, which it would not keep up to date.
-constexpr int manifest_format_for_store_6 = 2;
+constexpr int manifest_format = 2;
+constexpr int oldest_manifest_format = 1;
 constexpr std::size_t id_part_bytes = 4;
 
 }  // namespace
@@ -64,19 +63,11 @@ std::string Manifest::encode() const {
     listed.push_back(
         {{"id", layer.id.to_string()}, {"objects", layer.objects}, {"bytes", layer.bytes}});
   }
-  const int format = dump.needs_format_6 ? manifest_format_for_store_6 : manifest_format;
-  nlohmann::json fields{{"format", format},
-                        {"node", about.node},
-                        {"cluster", about.cluster},
-                        {"version", about.version},
-                        {"spaces", about.spaces},
-                        {"bytes", about.bytes},
-                        {"can_rebase", about.can_rebase},
-                        {"commits", dump.position.commits},
-                        {"link", dump.position.link},
-                        {"dump_bytes", dump.bytes},
-                        {"dump_hash", dump.hash},
-                        {"layers", std::move(listed)}};
+  nlohmann::json fields{
+      {"format", manifest_format},        {"node", about.node},         {"cluster", about.cluster},
+      {"version", about.version},         {"spaces", about.spaces},     {"bytes", about.bytes},
+      {"commits", dump.position.commits}, {"link", dump.position.link}, {"dump_bytes", dump.bytes},
+      {"dump_hash", dump.hash},           {"layers", std::move(listed)}};
   if (about.unlisted_spaces > 0) fields["unlisted_spaces"] = about.unlisted_spaces;
   return fields.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
@@ -86,11 +77,11 @@ Result<Manifest> Manifest::decode(const std::string& text) {
   try {
     const auto fields = nlohmann::json::parse(text);
     const int format = fields.at("format");
-    if (format != manifest_format && format != manifest_format_for_store_6) {
+    if (format < oldest_manifest_format || format > manifest_format) {
       return make_error(ErrorCode::unsupported_version,
                         "the backup has format " + std::to_string(format) +
                             ", but this release reads formats up to " +
-                            std::to_string(manifest_format_for_store_6));
+                            std::to_string(manifest_format));
     }
     Manifest manifest;
     for (const auto& layer : fields.at("layers")) {
@@ -106,12 +97,10 @@ Result<Manifest> Manifest::decode(const std::string& text) {
                       fields.at("version"),
                       manifest.layers.back().id.time_millis,
                       fields.at("spaces").get<std::vector<std::string>>(),
-                      fields.at("bytes"),
-                      fields.at("can_rebase")};
+                      fields.at("bytes")};
     manifest.dump = {
         fields.at("dump_bytes"), fields.at("dump_hash"), {fields.at("commits"), fields.at("link")}};
     manifest.about.unlisted_spaces = fields.value("unlisted_spaces", std::uint64_t{0});
-    manifest.dump.needs_format_6 = format == manifest_format_for_store_6;
     return manifest;
   } catch (const nlohmann::json::exception&) {
     return invalid;

@@ -68,8 +68,6 @@ struct RestoreRequest {
   std::string node = {};
   std::string cluster = {};                     // if set, backups of other clusters are refused
   std::optional<std::uint64_t> at_millis = {};  // a point in time; otherwise the newest backup
-  // Can refuse a backup before it is downloaded. That of another node is then tried.
-  std::function<Status(const Backup&)> accept = [](const Backup&) { return Status(); };
   EncryptionConfig encryption = {};  // of the restored store
 };
 
