@@ -49,7 +49,6 @@ def of_every_type(at: str) -> list[Json]:
 
 class Member(Node):
     endpoint = ""
-    not_for_it = 0  # messages that it could not read, and that were for its former process
 
     def write(self, *ops: Json, **fields: Any) -> Json:
         return self.ask("apply", space="s", ops=ops, timeout_ms=int(PATIENCE * 900), **fields)
@@ -84,19 +83,15 @@ class Member(Node):
     def check_understanding(self) -> None:
         counters = self.ask("status")["counters"]
         assert counters["divergences"] == 0, self.log()
-        assert counters["messages_malformed"] == self.not_for_it, self.log()
+        assert counters["messages_malformed"] == 0, self.log()
 
-    def start_as(self, program: str) -> None:
-        self.program = program
-        self.start()
-
-    def run(self, *flags: str, program: str = PROGRAM) -> subprocess.CompletedProcess[str]:
-        command = [program, "node", "--config", str(self.config_file), *flags]
+    def run(self, *flags: str) -> subprocess.CompletedProcess[str]:
+        command = [self.program, "node", "--config", str(self.config_file), *flags]
         return subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE)
 
-    def refusal(self, *flags: str, program: str = PROGRAM) -> str:
+    def refusal(self, *flags: str) -> str:
         """The one line with which `rejoin node` gives up."""
-        ended = self.run(*flags, program=program)
+        ended = self.run(*flags)
         assert ended.returncode == 1 and ended.stderr.count("\n") == 1, ended
         return ended.stderr
 

@@ -99,8 +99,7 @@ class Node:
         """Returns when the node has taken up its configuration, or refused it."""
 
         def count() -> int:
-            # The last two are the wording of released programs.
-            outcomes = ["reloaded peers", "reload failed", "took up", "as it was configured"]
+            outcomes = ["reloaded peers", "reload failed"]
             return sum(self.log().count(outcome) for outcome in outcomes)
 
         assert self.process

@@ -122,6 +122,10 @@ def test_the_cli_creates_searches_lists_and_drops(node, tmp_path):
         found = json.loads(run("search", "i", "--vector", str(tmp_path / "v.json"), "--json"))
         assert [(hit["path"], hit["score"]) for hit in found["hits"]] == [("/n/b", 1)]
     assert "rejected embeddings: 1, such as at /n/a" in run("index", "list")
+    assert run("search", "i", "teas", "--allow-stale").startswith("/n/b")
+    run("index", "create", "--text", "/t", "exact", "/n/*", "--no-stemming", "--note", "why")
+    assert run("search", "exact", "teas") == "no hits\n"
+    assert node.ask("history", space="s", limit=1)["events"][0]["note"] == "why"
     assert run("index", "drop", "i") == ""
     assert run("index", "drop", "i") == "there is no such index\n"
     assert "no index" in run("search", "i", status=1)

@@ -1,45 +1,23 @@
 from collections.abc import Iterator
+from contextlib import ExitStack
 
 import pytest
 from fleet import Fleet
-from releases import COMMITS, STORE_FORMATS, program_of
+from upgrade.samples import unpacked
 
-
-def pytest_itemcollected(item: pytest.Item) -> None:
-    """A release's first build does not count as the time of a test."""
-    item.add_marker(pytest.mark.timeout(600, func_only=True))
-
-
-@pytest.fixture(scope="session", params=COMMITS)
-def release(request: pytest.FixtureRequest) -> str:
-    return request.param
-
-
-@pytest.fixture(scope="session")
-def released(release: str) -> str:
-    return program_of(release)
-
-
-@pytest.fixture(scope="session")
-def first_release() -> str:
-    """Has store format 2, and neither expiry nor backups."""
-    return program_of("0.1.0")
-
-
-@pytest.fixture(scope="session")
-def second_release() -> str:
-    return program_of("0.1.1")
-
-
-@pytest.fixture(scope="session")
-def third_release() -> str:
-    return program_of("0.2.0")
+pytest.register_assert_rewrite("upgrade.contents")
 
 
 @pytest.fixture
-def store_format(release: str) -> int:
-    """The newest format that the release can open."""
-    return STORE_FORMATS[release]
+def unpack(tmp_path_factory):
+    """A function that returns a sample of a release."""
+    with ExitStack() as stack:
+
+        def enter(release, name, **options):
+            folder = tmp_path_factory.mktemp("old")
+            return stack.enter_context(unpacked(release, name, folder, **options))
+
+        yield enter
 
 
 @pytest.fixture

@@ -1,12 +1,15 @@
-"""A file system without room: while a node runs, is upgraded, and goes back."""
+"""A file system without room: while a node runs, and while it migrates its store."""
 
+import shutil
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from fleet import DURABLE, Fleet
-from real_nodes import PROGRAM, put, wait_until
+from hubs import error_of
+from real_nodes import put, wait_until
+from upgrade import contents
 
 
 @pytest.fixture
@@ -14,7 +17,7 @@ def ballast(fleet: Fleet) -> Iterator[Path]:
     """A file's name on the small file system of the node `a`."""
     flash = fleet.folder / "a"
     flash.mkdir()
-    command = ["mount", "-t", "tmpfs", "-o", "size=4m,mode=700", "flash", str(flash)]
+    command = ["mount", "-t", "tmpfs", "-o", "size=16m,mode=700", "flash", str(flash)]
     if subprocess.run(command).returncode != 0:
         pytest.skip("this user may not mount a file system")
     yield flash / "ballast"
@@ -23,7 +26,7 @@ def ballast(fleet: Fleet) -> Iterator[Path]:
 
 def use_up(ballast: Path) -> None:
     with pytest.raises(OSError, match="No space left"):
-        ballast.write_bytes(bytes(5 << 20))
+        ballast.write_bytes(bytes(17 << 20))
 
 
 @pytest.mark.parametrize("keys", ["", 'sync_every = "1h"'], ids=["at_once", "window"])
@@ -45,22 +48,13 @@ def test_a_node_starts_reads_and_goes_on_when_there_is_room(
     assert node.get() == {"kept": 1, "large": "x" * 100_000}
 
 
-def test_a_migration_without_room_leaves_the_store_as_it_was(
-    fleet: Fleet, ballast: Path, first_release: str
-) -> None:
-    node = fleet.add("a", "", first_release)
-    state = {"kept": "x" * 100_000}
-    node.write(put("/", state), wait=DURABLE)
-    node.kill()
+def test_a_migration_without_room_leaves_the_store_as_it_was(fleet, ballast, unpack):
+    sample = unpack("0.1.0", "pair")
+    node = sample.nodes["b"]
+    shutil.copytree(node.directory, ballast.parent, dirs_exist_ok=True)
+    shutil.rmtree(node.directory)
+    node.directory.symlink_to(ballast.parent)
     use_up(ballast)
-    assert "disk_full" in node.refusal()
+    assert "disk_full" in error_of(node.run("node"))
     ballast.unlink()
-    for program in first_release, PROGRAM:
-        node.start_as(program)
-        assert node.get() == state
-        node.kill()
-    use_up(ballast)
-    assert "disk_full" in node.refusal("--downgrade")
-    ballast.unlink()
-    node.start()
-    assert node.get() == state
+    contents.check(node.start(), sample.expected["alone"]["b"])

@@ -2,16 +2,12 @@
 
 import os
 import random
-import subprocess
-import sys
 
 import pytest
 from google.adk.events import Event, EventActions
 from google.adk.events.event_actions import EventCompaction
 from google.adk.sessions.base_session_service import GetSessionConfig
 from google.genai.types import Content, Part
-from real_nodes import ROOT
-from releases import COMMITS
 
 from rejoin.google_adk import RejoinSessionService, _service
 
@@ -90,38 +86,3 @@ async def test_random_concurrent_writers_leave_the_same_recent_events(space, see
         whole, end = await recent(service, None), await recent(service, count)
         assert end.events == whole.events[-count:]
         assert end._storage_update_marker == whole._storage_update_marker
-
-
-OLD_WORKER = """
-import asyncio, sys
-import rejoin
-from google.adk.events import Event
-from rejoin.google_adk import RejoinSessionService
-
-async def main(service):
-    session = await service.get_session(app_name="travel", user_id="ada", session_id="trip")
-    await service.append_event(session, Event(id=f"old {len(session.events)}", author="user"))
-
-assert rejoin.__file__.startswith(sys.argv[3])
-asyncio.run(main(RejoinSessionService(rejoin.connect(sys.argv[1]).space(sys.argv[2]))))
-"""
-
-
-@pytest.mark.socket_only
-async def test_release_0_2_0_shares_a_session(space, download, tmp_path):
-    service = RejoinSessionService(space)
-    await service.create_session(**TRIP)
-    await append(service, *"abcd")
-    command = ["git", "archive", COMMITS["0.2.0"], "python/rejoin"]
-    archive = subprocess.run(command, cwd=ROOT, capture_output=True)
-    if archive.returncode:
-        pytest.skip("this clone does not have the commit of the release")
-    subprocess.run(["tar", "-x", "-C", tmp_path], input=archive.stdout, check=True)
-    package = tmp_path / "python"
-    worker = [sys.executable, "-c", OLD_WORKER, space.node.directory, space.name, package]
-    subprocess.run(worker, env=os.environ | {"PYTHONPATH": str(package)}, check=True)
-    assert (await download(service, 2))[0] == ["d", "old 4"]
-    await append(service, "e")
-    assert (await download(service, 2))[0] == ["old 4", "e"]
-    await append(service, "f")
-    assert await download(service, 2) == (["e", "f"], 2)

@@ -17,6 +17,7 @@ def test_hits_have_paths_values_snippets_and_pages(space):
     first = notes.search("cafe", order="-n", limit=2)
     rest = notes.search("cafe", order="-n", cursor=first.next)
     assert [hit.names[-1] for hit in first + rest] == ["c:d", "a/b", "%"]
+    assert isinstance(first, rejoin.Hits) and isinstance(first[0], rejoin.Hit)
     assert (rest.next, rest.stale) == (None, False)
     assert rest[0].snippet == [("Café", True), (" 0", False)]
     assert [hit.value for hit in notes.search(filter={"raw": b"\1"}, select="/raw")] == [b"\1"]

@@ -1,7 +1,7 @@
-"""Run two regions and ten devices with all features, through an upgrade and every kind of fault.
+"""Run two regions and ten devices with all features, through every kind of fault.
 
-Needs root, for namespaces and mounts. Builds the program unless REJOIN_PROGRAM names one, and that
-of release 0.2.0 unless it is cached. The exit code is 1 if a check fails.
+Needs root, for namespaces and mounts. Builds the program unless REJOIN_PROGRAM names one. The exit
+code is 1 if a check fails.
 """
 
 import argparse
@@ -16,8 +16,7 @@ import traceback
 from contextlib import ExitStack
 from pathlib import Path
 
-from real_nodes import PROGRAM, build_program
-from releases import program_of
+from real_nodes import build_program
 from soak.together.machines import is_isolated, restart_isolated, set_up_router
 from soak.together.rounds import Run
 
@@ -30,7 +29,6 @@ def parse_arguments():
     add("--rate", type=float, default=20, help="attempt this many writes a second (default 20)")
     add("--spaces", type=int, default=3000, help="create this many tenants' spaces (default 3000)")
     add("--round-seconds", type=float, default=45, help="inject faults for this long (default 45)")
-    add("--no-upgrade", action="store_true", help="start with this build; the run then fails")
     return parser.parse_args()
 
 
@@ -48,15 +46,13 @@ def main():
     options = parse_arguments()
     if not is_isolated():
         build_program()
-    release = PROGRAM if options.no_upgrade else program_of("0.2.0")
-    if not is_isolated():
         restart_isolated()
     set_up_router()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     folder = Path(tempfile.mkdtemp(prefix="together-"))
     print(f"Seed {options.seed}. The data and logs in {folder} are kept if the run fails.")
     with ExitStack() as stack:
-        run = Run(stack, folder, release, options)
+        run = Run(stack, folder, options)
         try:
             run.run()
         except (Exception, KeyboardInterrupt) as error:

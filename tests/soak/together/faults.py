@@ -8,9 +8,8 @@ from random import Random
 from real_nodes import wait_until
 from soak.together.buckets import TreeBucket
 
-# 0.2.0 deletes data by a wrong clock, and does not restore a backup of any age.
-DURING_UPGRADE = ("kill", "partition")
-KINDS = (*DURING_UPGRADE, "wrong clock", "full disk", "restore")
+DURING_SETUP = ("kill", "partition")
+KINDS = (*DURING_SETUP, "wrong clock", "full disk", "restore")
 ROLES = ("hub", "device")
 CLOCK_ERRORS = ("+2d", "-2d", "+10m", "-10m")
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from encrypted import make_key
 from http_client import make_certificate, rule
 from hubs import SHOPS, Chain, output_of
-from real_nodes import PROGRAM, wait_until
+from real_nodes import wait_until
 from soak import checks
 from soak.together.machines import Firewall, Machine
 
@@ -31,7 +31,6 @@ class Backup(NamedTuple):
     began: float  # on the monotonic clock
     is_encrypted: bool
     knows_wss: bool
-    may_use_old_rules: bool
 
 
 def unhealthy(nodes, may_hold=()):
@@ -47,7 +46,7 @@ def unhealthy(nodes, may_hold=()):
 class Fleet:
     """The first three devices serve Redis clients, and the last three keep no history."""
 
-    def __init__(self, stack, folder, release, devices):
+    def __init__(self, stack, folder, devices):
         self.folder = folder
         self.firewall = Firewall()
         self.uses_wss = False
@@ -55,13 +54,10 @@ class Fleet:
         memory = dict.fromkeys(["north", "south"], HUB_MEMORY)
         memory |= {f"shop-{number}": DEVICE_MEMORY for number in range(devices)}
         self.nodes = [
-            Machine(stack, folder, name, number, release, memory[name])
+            Machine(stack, folder, name, number, memory[name])
             for number, name in enumerate(memory, 1)
         ]
         self.hubs, self.devices = self.nodes[:2], self.nodes[2:]
-        # These may not know that no node runs 0.2.0, and so add floats as last-writer-wins
-        # (docs/how-to/upgrading.md).
-        self.may_use_old_rules = set(self.nodes)
         self.tills, self.without_history = self.devices[:3], self.devices[-3:]
         self.backups = {node: [] for node in self.nodes}
         self.databases = {hub: ["redis", *(till.name for till in self.tills)] for hub in self.hubs}
@@ -79,10 +75,7 @@ class Fleet:
     def historians_of(self, space):
         """The nodes that must have all events. A device without history may send only state."""
         writers = self.writers_of(space)
-        if writers[-1] in self.without_history:
-            return []
-        # A hub of 0.2.0 requests no missing events from its devices.
-        return writers if writers == self.hubs or all(hub.is_current for hub in self.hubs) else []
+        return [] if writers[-1] in self.without_history else writers
 
     def set_up(self):
         keys = Chain(self.folder).keys(*(hub.name for hub in self.hubs))
@@ -133,17 +126,8 @@ class Fleet:
             device.replace_in_config(own, own + 'history = "window"\nhistory_days = 30\n')
         device.start()
 
-    def upgrade(self, node):
-        """Follows docs/how-to/upgrading.md."""
-        self.back_up(node)
-        output_of(node.run("node", "--check", release=PROGRAM))
-        node.stop()
-        node.release = PROGRAM
-        node.start()
-        checks.eventually("after an upgrade", lambda: unhealthy([node]))
-
     def encrypt(self, node):
-        """Follows docs/how-to/encryption.md. A hub also gets the other settings of 0.3.0."""
+        """Follows docs/how-to/encryption.md. A hub also gets dormant spaces and more budgets."""
         node.stop()
         node.edit_config(tables=f'[encryption]\nkey_file = "{make_key(self._store_key(node))}"\n')
         output_of(node.run("encryption", "enable"))
@@ -197,8 +181,7 @@ class Fleet:
         file = self.folder / f"{node.name}-{began:.3f}.backup"
         output_of(node.run("backup", file))
         backups = self.backups[node]
-        is_old = node in self.may_use_old_rules
-        backups.append(Backup(file, began, node in self.encrypted, self.uses_wss, is_old))
+        backups.append(Backup(file, began, node in self.encrypted, self.uses_wss))
         if len(backups) > BACKUPS_KEPT:
             backups.pop(1).file.unlink()  # the oldest stays until it is restored
 
@@ -210,8 +193,6 @@ class Fleet:
         else:
             output_of(node.run("restore", "--directory", node.directory, backup.file, config=False))
             output_of(node.run("encryption", "enable"))
-        if backup.may_use_old_rules:
-            self.may_use_old_rules.add(node)
         if not backup.knows_wss:
             self._dial_wss(node)
         # A later backup could bring back writes that this restore has lost.

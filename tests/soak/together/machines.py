@@ -64,11 +64,10 @@ class Firewall:
 
 
 class Machine(Host):
-    def __init__(self, stack, folder, name, number, release, memory_max):
+    def __init__(self, stack, folder, name, number, memory_max):
         super().__init__(folder, name)
-        self.release = release  # the path of its program
         self.memory_max = memory_max
-        self.memory_peak = 0  # of the program under test only
+        self.memory_peak = 0
         self.is_running = False
         self.has_wrong_clock = self.has_full_disk = False
         self._clock_file = folder / f"{name}.clock"
@@ -96,12 +95,8 @@ class Machine(Host):
         self.socket = self.directory / "admin.sock"
         self.configure("")
 
-    @property
-    def is_current(self):
-        return self.release == PROGRAM
-
-    def run(self, *arguments, config=True, release=None):
-        command = [*self._namespace.enter, release or self.release, *map(str, arguments)]
+    def run(self, *arguments, config=True):
+        command = [*self._namespace.enter, PROGRAM, *map(str, arguments)]
         command += ["--config", self.config_file] if config else []
         return subprocess.run(command, capture_output=True, text=True, timeout=5 * PATIENCE)
 
@@ -118,7 +113,7 @@ class Machine(Host):
             del variables["FAKETIME"]
             variables["FAKETIME_TIMESTAMP_FILE"] = self._clock_file
         assignments = (f"{name}={value}" for name, value in variables.items())
-        self._namespace.wrap("env", *assignments, self.release)
+        self._namespace.wrap("env", *assignments, PROGRAM)
         self.is_running = True
         return super().start()
 
@@ -139,8 +134,7 @@ class Machine(Host):
 
     def observe(self):
         self.check_running()
-        if self.is_current:
-            self.memory_peak = max(self.memory_peak, self.memory("VmHWM"))
+        self.memory_peak = max(self.memory_peak, self.memory("VmHWM"))
 
     def set_clock(self, offset):
         """The clock jumps within a second, or after a restart if the process has a real one."""
@@ -183,8 +177,8 @@ class Machine(Host):
         subprocess.run(["umount", "--lazy", self._disk], check=True)
 
     def statuses(self):
-        """The status of each space. Release 0.2.0 has no pages."""
-        fields, found = {"limit": 200} if self.is_current else {}, {}
+        """The status of each space."""
+        fields, found = {"limit": 200}, {}
         while True:
             page = self.ask("status", **fields)
             found |= {space["name"]: space for space in page["spaces"]}

@@ -21,7 +21,7 @@ from soak.together.outcomes import Attempt, Refused
 from soak.together.tree_writes import LEASE_MS, note_text, session_deadline
 
 KINDS = ["set", "hset", "rpush", "incrby", "hincrby", "set-pxat", "set-px", "set-xx", "remove"]
-NEW_KINDS = ["incrbyfloat", "hincrbyfloat", "eval", "evalsha"]  # once no node runs 0.2.0
+KINDS += ["incrbyfloat", "hincrbyfloat", "eval", "evalsha"]
 UNITS = {"incrby": 1, "hincrby": 1, "incrbyfloat": 0.25, "hincrbyfloat": 0.25}
 BITS = 24
 WRITE_SECONDS = 2

@@ -1,4 +1,4 @@
-"""The course of a run: the upgrade's rounds, and then rounds with every fault."""
+"""The course of a run: two rounds that secure the fleet, and then rounds with every fault."""
 
 import math
 import time
@@ -10,13 +10,12 @@ from soak.together.verification import Verification
 from soak.together.workload import Workload
 
 DEVICES = 10
-OLD_TENANTS = 50  # 0.2.0 keeps every space in memory
+FIRST_TENANTS = 50
 TENANTS_PER_ROUND = 500
 REQUIRED = [
     *(f"{kind} of a {role}" for kind in faults.KINDS for role in faults.ROLES),
     *dict.fromkeys(tree_writes.KINDS),
     *redis_writes.KINDS,
-    *redis_writes.NEW_KINDS,
     "spending",
     "exhausted budget",
     "attachment read",
@@ -25,17 +24,16 @@ REQUIRED = [
     "deletion of an expired entry",
     "dormant space",
     "rebase",
-    "upgrade from 0.2.0",
     "all spaces",
 ]
 
 
 class Run:
-    def __init__(self, stack, folder, release, options):
+    def __init__(self, stack, folder, options):
         self.options = options
         self.began = time.monotonic()
         self.rounds = 0
-        self.fleet = Fleet(stack, folder, release, DEVICES)
+        self.fleet = Fleet(stack, folder, DEVICES)
         self.workload = Workload(self.fleet, options.seed, options.rate)
         self.faults = Faults(self.fleet, self.workload, options.seed, self.log)
         self.verification = Verification(self.fleet, self.workload, self.faults, self.log)
@@ -50,12 +48,8 @@ class Run:
         fleet.set_up()
         self.workload.set_up()
         with self.workload:
-            if not fleet.hubs[0].is_current:
-                # The manual asks to upgrade the hubs first.
-                self.round(tenants=OLD_TENANTS)
-                self.round(lambda: self.upgrade(fleet.hubs[:1]))
-                self.round(lambda: self.upgrade(fleet.hubs[1:] + fleet.devices[::2]))
-            self.round(self.finish_upgrade, tenants=OLD_TENANTS)
+            self.round(tenants=FIRST_TENANTS)
+            self.round(self.secure, tenants=FIRST_TENANTS)
             self.verification.run(everything=True)
             while time.monotonic() < self.began + self.options.minutes * 60:
                 self.round(kinds=faults.KINDS, tenants=TENANTS_PER_ROUND)
@@ -67,19 +61,14 @@ class Run:
         for omission in omissions:
             self.verification.report("the run", [omission])
 
-    def upgrade(self, nodes):
-        for node in nodes:
-            self.log(f"upgrade and encryption: {node.name}")
-            self.happened["upgrade from 0.2.0"] += not node.is_current
-            self.fleet.upgrade(node)
+    def secure(self):
+        for node in self.fleet.nodes:
+            self.log(f"encryption: {node.name}")
             self.fleet.encrypt(node)
-
-    def finish_upgrade(self):
-        self.upgrade([node for node in self.fleet.nodes if node not in self.fleet.encrypted])
         self.log("move to wss://")
         self.fleet.move_to_wss()
 
-    def round(self, operate=None, kinds=faults.DURING_UPGRADE, tenants=0):
+    def round(self, operate=None, kinds=faults.DURING_SETUP, tenants=0):
         self.log(f"round {self.rounds}")
         self.workload.begin_round(self.rounds)
         self.rounds += 1
@@ -93,8 +82,6 @@ class Run:
         self.workload.fund()
         self.log("verifying")
         self.verification.run()
-        if self.fleet.uses_wss:  # the last step of the upgrade
-            self.fleet.may_use_old_rules.clear()
         for node, backups in self.fleet.backups.items():
             if not backups:
                 self.fleet.back_up(node)

@@ -141,7 +141,7 @@ class Workload:
         if node in self.fleet.databases and random.random() < 0.4:
             spaces = self.fleet.databases[node]
             place = RedisBucket, spaces[0] if random.random() < 0.6 else random.choice(spaces)
-            kinds = redis_writes.KINDS + redis_writes.NEW_KINDS * (not self.fleet.may_use_old_rules)
+            kinds = redis_writes.KINDS
         elif is_hub and self.tenants and random.random() < 0.5:
             # Both hubs often write the first few, and most others are dormant.
             tenants = self.tenants[: random.choice([20, None])]

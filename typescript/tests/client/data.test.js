@@ -1,4 +1,4 @@
-import { Conflict, connect, Forbidden, NotFound, path, Timeout, Unauthorized } from "rejoin";
+import { Conflict, connect, Forbidden, NotFound, path, RejoinError, Timeout, Unauthorized } from "rejoin";
 import { expect, test } from "vitest";
 import { token, waitUntil, writerToken } from "../support/node.js";
 import { generator, seeds } from "../support/random.js";
@@ -191,6 +191,7 @@ test("a transaction writes all or nothing", async () => {
     t.get("lock").expect(undefined);
   };
   await expect(space.transaction(claim("bob"))).rejects.toThrow(Conflict);
+  expect(Conflict.prototype).toBeInstanceOf(RejoinError);
   const failing = (t) => {
     t.counter("claims").add();
     return t.get("owner").value();

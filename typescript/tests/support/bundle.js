@@ -1,5 +1,4 @@
-// Bundles a test program with the sources of this checkout or of a release, to run it in another process.
-import { execFileSync } from "node:child_process";
+// Bundles a test program with the package's sources, to run it in another process.
 import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,15 +7,11 @@ import { onTestFinished } from "vitest";
 import { root } from "./node.js";
 
 /** `program` is relative to the tests. The bundle is removed after the test. */
-export async function bundled(program, release) {
+export async function bundled(program) {
   const folder = mkdtempSync(join(tmpdir(), "rejoin-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   symlinkSync(join(root, "typescript/node_modules"), join(folder, "node_modules"));
-  if (release) {
-    execFileSync("git", ["archive", "--output", join(folder, "release.tar"), release, "typescript/src"], { cwd: root });
-    execFileSync("tar", ["-xf", "release.tar"], { cwd: folder });
-  }
-  const source = join(release ? folder : root, "typescript/src");
+  const source = join(root, "typescript/src");
   const paths = { rejoin: [join(source, "index.ts")], "rejoin/*": [join(source, "*/index.ts")] };
   const outfile = join(folder, "program.mjs");
   await build({

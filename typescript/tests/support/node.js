@@ -37,10 +37,10 @@ export class Node {
   listen = "tcp://127.0.0.1:*";
   url = "http://127.0.0.1:0";
 
-  /** `config` is TOML for further tables, and `http` for further keys of [http]. */
-  static async start(name, { config = "", http = "" } = {}) {
-    const folder = mkdtempSync(join(tmpdir(), "rejoin-"));
-    return Object.assign(new Node(), { name, folder, config, http }).start();
+  /** `config` is TOML for further tables, and `http` for further keys of [http]. The data is in `folder`/state. */
+  static async start(name, { config = "", http = "", folder, variables } = {}) {
+    folder ??= mkdtempSync(join(tmpdir(), "rejoin-"));
+    return Object.assign(new Node(), { name, folder, config, http, variables }).start();
   }
 
   /** Starts the process again, on the same ports. */
@@ -57,7 +57,8 @@ export class Node {
     );
     const logFile = join(this.folder, "node.log");
     const log = openSync(logFile, "a");
-    this.process = spawn(program, ["node", "--config", file], { stdio: ["ignore", log, log] });
+    const env = { ...process.env, ...this.variables };
+    this.process = spawn(program, ["node", "--config", file], { env, stdio: ["ignore", log, log] });
     closeSync(log);
     await once(this.process, "spawn");
     const status = await waitUntil(() => {
