@@ -36,7 +36,8 @@ class Pod:
         self.folder = kubelet.plane.folder / f"{self.namespace}.{self.name}.{self.uid[:8]}"
         self.path = f"/api/v1/namespaces/{self.namespace}/pods/{self.name}"
         self.ready = self.lost = False
-        self.exit_code = None
+        self.exit_code = self.stopped_at = None
+        self.created_at = time.monotonic()
 
     def log(self):
         return (self.folder / "log").read_text()
@@ -109,6 +110,7 @@ class Pod:
         self._probe_while_wanted()
         assert self.lost or not self._is_wanted(), f"{self.name} exited:\n{self.log()}"
 
+        self.stopped_at = time.monotonic()
         self.container.signal(signal.SIGTERM)
         end = time.monotonic() + self.spec["spec"]["terminationGracePeriodSeconds"]
         while self.container.parent.poll() is None and time.monotonic() < end:

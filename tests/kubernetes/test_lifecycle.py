@@ -82,6 +82,28 @@ def test_restart_scaling_drain_and_a_lost_volume(kubelet):
         assert release.rejoin(number, "health").startswith("healthy")
 
 
+@pytest.mark.parametrize("policy", ["Parallel", "OrderedReady"])
+def test_a_new_image_replaces_all_pods_together(kubelet, policy):
+    def images():
+        return {pod.spec["spec"]["containers"][0]["image"] for pod in release.pods()}
+
+    release = Release(kubelet, f"image-{policy.lower()}")
+    release.deploy(podManagementPolicy=policy, persistence={"whenScaled": "Delete"})
+    release.wait_for_members(release.names())
+    old_pods = release.pods()
+    with Load(failover_lists(release, 3)) as load:
+        assert not load.checkpoint("install")
+        release.deploy(image={"tag": "next"})
+        release.wait(lambda: [image[-5:] for image in images()] == [":next"], "the new image")
+        release.wait_for_rollout()
+        release.wait_for_members(release.names())
+        load.checkpoint("upgrade")
+    load.verify(release)
+    assert_clean_exits(release)
+    assert [pod.volumes["data"] for pod in release.pods()] == [p.volumes["data"] for p in old_pods]
+    assert max(pod.stopped_at for pod in old_pods) < min(p.created_at for p in release.pods())
+
+
 @pytest.mark.parametrize(("policy", "spared"), [("Parallel", False), ("OrderedReady", True)])
 def test_the_policy_decides_whether_a_rollout_stops_a_second_pod(kubelet, policy, spared):
     def get(name):

@@ -8,6 +8,10 @@
 {{ include "rejoin.name" . }}-peers
 {{- end -}}
 
+{{- define "rejoin.image" -}}
+{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- end -}}
+
 {{- define "rejoin.secretName" -}}
 {{ .Values.secretName | default (include "rejoin.name" .) }}
 {{- end -}}

@@ -53,7 +53,7 @@ spec:
       {{- end }}
       containers:
         - name: rejoin
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: {{ include "rejoin.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [/usr/bin/rejoin, node]
           env: {{- include "rejoin.environment" . | nindent 12 }}
