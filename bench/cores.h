@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "rejoin/node/core.h"
+#include "core/core.h"
 
 namespace rejoin::bench {
 

@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/agent/session.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/sketch.h"
-#include "rejoin/crdt/transaction.h"
 
 namespace {
 

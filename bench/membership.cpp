@@ -16,7 +16,8 @@
 #include <vector>
 
 #include "cores.h"
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 
 namespace {
 

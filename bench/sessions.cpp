@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "appended_turns.h"
+#include "host/paging.h"
 #include "rejoin/rejoin.h"
 
 namespace {

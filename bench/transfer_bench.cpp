@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "core/core.h"
 #include "rejoin/crdt/types/map.h"
-#include "rejoin/node/core.h"
 
 namespace {
 

@@ -128,9 +128,7 @@ endfunction()
 function(rejoin_layer layer)
   cmake_parse_arguments(PARSE_ARGV 1 its "COLD" "WITHOUT" "USES;LIBRARIES;SOURCES")
   set(folder ${CMAKE_CURRENT_SOURCE_DIR}/${layer})
-  set(root ${rejoin_BINARY_DIR}/layers/${layer})
-  file(MAKE_DIRECTORY ${root})
-  file(CREATE_LINK ${folder} ${root}/${layer} SYMBOLIC)
+  rejoin_layer_headers(${layer})
 
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.cpp)
   if(its_WITHOUT)
@@ -144,6 +142,13 @@ function(rejoin_layer layer)
   if(its_COLD)
     target_compile_options(rejoin_${layer}_layer PRIVATE ${rejoin_cold_options})
   endif()
+endfunction()
+
+# Makes the headers of this subfolder available to rejoin_use_layers(). They are not installed.
+function(rejoin_layer_headers layer)
+  set(root ${rejoin_BINARY_DIR}/layers/${layer})
+  file(MAKE_DIRECTORY ${root})
+  file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/${layer} ${root}/${layer} SYMBOLIC)
 endfunction()
 
 # Lets a target include the private headers of these layers.
@@ -208,7 +213,7 @@ function(rejoin_tests folder)
   endforeach()
   foreach(each IN LISTS targets)
     target_include_directories(${each} PRIVATE ${rejoin_SOURCE_DIR}/${folder}/src)
-    rejoin_use_layers(${each} platform text)
+    rejoin_use_layers(${each} platform text host wire store core config storage)
     target_link_libraries(${each} PRIVATE ${ARGN} GTest::gtest_main GTest::gmock rapidcheck
                                           rapidcheck_gtest)
     rejoin_compile_options(${each})

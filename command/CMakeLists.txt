@@ -31,7 +31,7 @@ target_include_directories(rejoin_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src)
 target_compile_definitions(rejoin_cli PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
 target_link_libraries(rejoin_cli PRIVATE rejoin_demo rejoin::node CLI11::CLI11 PkgConfig::ncursesw PkgConfig::utf8proc
                                          nlohmann_json::nlohmann_json Threads::Threads OpenSSL::SSL)
-rejoin_use_layers(rejoin_cli platform text)
+rejoin_use_layers(rejoin_cli platform text host store storage)
 rejoin_compile_options(rejoin_cli)
 if(TARGET PkgConfig::rdkafka)
   target_sources(rejoin_cli PRIVATE src/kafka/publisher.cpp)

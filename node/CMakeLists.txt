@@ -7,14 +7,14 @@ add_custom_command(
   VERBATIM)
 
 # The layers, from the bottom up. Each may include only those that it uses.
-rejoin_layer(base USES platform LIBRARIES ZLIB::ZLIB PkgConfig::zstd PkgConfig::sodium)
-rejoin_layer(config COLD USES platform text base LIBRARIES tomlplusplus::tomlplusplus)
-rejoin_layer(storage USES platform base LIBRARIES SQLite::SQLite3 PkgConfig::xxhash)
-rejoin_layer(history USES base storage LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)
-rejoin_layer(attachments USES platform base LIBRARIES OpenSSL::Crypto)
-rejoin_layer(backup COLD USES platform base storage history attachments LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)
-rejoin_layer(engine USES platform base config storage history attachments LIBRARIES SQLite::SQLite3 spdlog::spdlog PkgConfig::prometheus)
-rejoin_layer(server USES platform websocket base config LIBRARIES OpenSSL::SSL PkgConfig::prometheus
+rejoin_layer(base USES host wire store core platform LIBRARIES ZLIB::ZLIB PkgConfig::zstd PkgConfig::sodium)
+rejoin_layer(config COLD USES host wire store core platform text base LIBRARIES tomlplusplus::tomlplusplus)
+rejoin_layer(storage USES host wire store core platform base LIBRARIES SQLite::SQLite3 PkgConfig::xxhash)
+rejoin_layer(history USES host wire store core base storage LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)
+rejoin_layer(attachments USES host wire store core platform base LIBRARIES OpenSSL::Crypto)
+rejoin_layer(backup COLD USES host wire store core platform base storage history attachments LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)
+rejoin_layer(engine USES host wire store core platform base config storage history attachments LIBRARIES SQLite::SQLite3 spdlog::spdlog PkgConfig::prometheus)
+rejoin_layer(server USES host platform websocket base config LIBRARIES OpenSSL::SSL PkgConfig::prometheus
              SOURCES ${CMAKE_CURRENT_BINARY_DIR}/console_page.cpp)
 
 # GCC warns about the frames of file-local coroutines in a file that another one includes.
@@ -28,7 +28,7 @@ foreach(layer base config storage history attachments backup engine server)
   target_sources(rejoin_node PRIVATE $<TARGET_OBJECTS:rejoin_${layer}_layer>)
   rejoin_use_layers(rejoin_node ${layer})
 endforeach()
-rejoin_use_layers(rejoin_node platform)
+rejoin_use_layers(rejoin_node platform host wire store core)
 target_sources(rejoin_node PRIVATE $<TARGET_OBJECTS:rejoin_text_layer>)
 if(REJOIN_SHARED)
   target_link_libraries(rejoin_node PUBLIC rejoin::replication)
@@ -41,7 +41,7 @@ target_link_libraries(rejoin_node PUBLIC rejoin::crdt rejoin::transport
                               PkgConfig::sodium Threads::Threads OpenSSL::SSL)
 
 if(REJOIN_S3)
-  rejoin_layer(s3 COLD USES platform text base config storage history attachments backup
+  rejoin_layer(s3 COLD USES host store platform text base config storage history attachments backup
                LIBRARIES rejoin::replication SQLite::SQLite3 PkgConfig::xxhash PkgConfig::sodium OpenSSL::Crypto
                          CURL::libcurl)
   target_compile_definitions(rejoin_s3_layer PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
@@ -53,7 +53,7 @@ endif()
 
 if(REJOIN_SEARCH)
   find_path(REJOIN_HNSWLIB hnswlib/hnswlib.h DOC "The folder that contains hnswlib's headers" REQUIRED)
-  rejoin_layer(search USES platform base storage LIBRARIES rejoin::replication SQLite::SQLite3 PkgConfig::utf8proc)
+  rejoin_layer(search USES host wire store core platform base storage LIBRARIES rejoin::replication SQLite::SQLite3 PkgConfig::utf8proc)
   target_include_directories(rejoin_search_layer SYSTEM PRIVATE ${REJOIN_HNSWLIB})
   # The distance function relies on the unrolling and vectorization of loops.
   target_compile_options(rejoin_search_layer PRIVATE $<$<AND:$<CONFIG:Release>,$<CXX_COMPILER_ID:GNU>>:-fpeel-loops -fvect-cost-model=dynamic>)
@@ -64,7 +64,7 @@ if(REJOIN_SEARCH)
 endif()
 
 if(REJOIN_REDIS)
-  rejoin_layer(redis WITHOUT scripts USES platform base server LIBRARIES rejoin::replication)
+  rejoin_layer(redis WITHOUT scripts USES host platform base server LIBRARIES rejoin::replication)
   target_compile_definitions(rejoin_redis_layer PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
   target_compile_options(rejoin_redis_layer PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
   target_sources(rejoin_node PRIVATE $<TARGET_OBJECTS:rejoin_redis_layer>)

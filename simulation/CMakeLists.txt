@@ -2,7 +2,7 @@ rejoin_library(simulation COLD application explore measure plan report runs scen
 target_link_libraries(rejoin_simulation PUBLIC rejoin::node
                       PRIVATE SQLite::SQLite3 tomlplusplus::tomlplusplus
                               nlohmann_json::nlohmann_json Threads::Threads)
-rejoin_use_layers(rejoin_simulation platform text base attachments storage history engine server)
+rejoin_use_layers(rejoin_simulation platform text host wire store core base config attachments storage history engine server)
 file(READ src/plan/page.html REJOIN_PLAN_PAGE)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/plan/page.html)
 configure_file(src/plan/page_html.cpp.in ${CMAKE_CURRENT_BINARY_DIR}/plan_page_html.cpp @ONLY)

@@ -4,6 +4,7 @@ include(GoogleTest)
 add_library(crdt_history STATIC crdt/history.cpp)
 target_link_libraries(crdt_history PUBLIC rejoin::crdt rapidcheck
                       PRIVATE nlohmann_json::nlohmann_json)
+rejoin_use_layers(crdt_history host)
 rejoin_compile_options(crdt_history)
 rejoin_tests(crdt rejoin::crdt crdt_history nlohmann_json::nlohmann_json ZLIB::ZLIB)
 add_library(transport_sources INTERFACE)

@@ -2,7 +2,8 @@ rejoin_library(transport)
 target_link_libraries(rejoin_transport PUBLIC rejoin::crdt
                                        PRIVATE CapnProto::capnp cppzmq OpenSSL::SSL resolv)
 
-rejoin_use_layers(rejoin_transport platform websocket)
+rejoin_layer_headers(wire)
+rejoin_use_layers(rejoin_transport platform websocket wire)
 target_sources(rejoin_transport PRIVATE $<TARGET_OBJECTS:rejoin_platform_layer>
                                         $<TARGET_OBJECTS:rejoin_websocket_layer>)
 

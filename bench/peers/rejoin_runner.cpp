@@ -16,8 +16,8 @@
 #include <utility>
 #include <vector>
 
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
 #include "rejoin/crdt/types/text.h"
 
 namespace {

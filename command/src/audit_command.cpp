@@ -12,8 +12,8 @@
 #include "command.h"
 #include "encryption_flags.h"
 #include "rejoin/node/audit.h"
-#include "rejoin/node/core.h"
 #include "rejoin/node/encryption.h"
+#include "rejoin/node/space_names.h"
 #include "rejoin/node/time_text.h"
 
 namespace rejoin::command {

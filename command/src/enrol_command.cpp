@@ -11,10 +11,10 @@
 
 #include "command.h"
 #include "duration_option.h"
+#include "rejoin/api/options.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/node/enrolment.h"
 #include "rejoin/node/key_file.h"
-#include "rejoin/node/options.h"
 #include "rejoin/node/plain_text.h"
 #include "rejoin/node/replace_file.h"
 #include "rejoin/node/text_file.h"

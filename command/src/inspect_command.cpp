@@ -12,10 +12,9 @@
 #include "command.h"
 #include "encryption_flags.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/node/core.h"
 #include "rejoin/node/encryption.h"
-#include "rejoin/node/inspect.h"
 #include "rejoin/node/time_text.h"
+#include "storage/inspect.h"
 #include "text/units.h"
 
 namespace rejoin::command {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "attachments/reference.h"
+#include "core/core.h"
 #include "rejoin/crdt/history.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node::attachments {
 

@@ -6,7 +6,8 @@
 #include <vector>
 
 #include "attachments/files.h"
-#include "rejoin/node/sqlite_storage.h"
+#include "rejoin/crdt/id.h"
+#include "rejoin/node/store_file.h"
 
 namespace rejoin::node::attachments {
 

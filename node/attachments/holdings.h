@@ -14,7 +14,7 @@
 #include "attachments/catalog.h"
 #include "attachments/host.h"
 #include "attachments/limits.h"
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 
 namespace rejoin::node::attachments {
 

@@ -8,7 +8,7 @@
 
 #include "attachments/files.h"
 #include "base/log_entry.h"
-#include "rejoin/node/core.h"
+#include "core/core.h"
 
 namespace rejoin::node::attachments {
 

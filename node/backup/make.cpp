@@ -20,7 +20,7 @@
 #include "history/archive/file/chunk.h"
 #include "platform/unix_socket.h"
 #include "rejoin/node/backup.h"
-#include "rejoin/node/core.h"
+#include "rejoin/node/space_names.h"
 #include "storage/changes.h"
 #include "storage/disk_store.h"
 

@@ -23,20 +23,20 @@
 #include "base/may_exist.h"
 #include "base/packing.h"
 #include "base/time_now.h"
+#include "core/core.h"
 #include "history/archive/archive.h"
 #include "platform/unix_socket.h"
+#include "rejoin/api/options.h"
 #include "rejoin/node/audit.h"
 #include "rejoin/node/backup.h"
-#include "rejoin/node/core.h"
 #include "rejoin/node/history.h"
-#include "rejoin/node/options.h"
 #include "rejoin/node/replace_file.h"
-#include "rejoin/node/sqlite_storage.h"
 #include "storage/backup_files.h"
 #include "storage/badge_file.h"
 #include "storage/disk_store.h"
 #include "storage/snapshot/update.h"
 #include "storage/space_opener.h"
+#include "storage/sqlite_storage.h"
 
 namespace rejoin::node {
 namespace {

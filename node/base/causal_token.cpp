@@ -5,7 +5,7 @@
 #include "rejoin/crdt/base64.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/hash.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::node {
 namespace {

@@ -5,7 +5,8 @@
 #include <cstdint>
 #include <iterator>
 
-#include "rejoin/node/core.h"
+#include "rejoin/crdt/id.h"
+#include "rejoin/node/core_counters.h"
 #include "rejoin/transport/transport.h"
 
 namespace rejoin::node {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "rejoin/crdt/paging.h"
+#include "host/paging.h"
 
 namespace rejoin::node {
 namespace {

@@ -1,6 +1,7 @@
 #include "base/machine.h"
 
-#include "rejoin/node/core.h"
+#include "rejoin/crdt/id.h"
+#include "rejoin/node/now.h"
 #include "rejoin/transport/blocked_signals.h"
 
 namespace rejoin::node {

@@ -5,7 +5,7 @@
 #include <chrono>
 
 #include "base/machine.h"
-#include "rejoin/node/core.h"
+#include "rejoin/node/now.h"
 
 namespace rejoin::node {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 
 namespace rejoin::node {
 

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <string>
 
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 
 namespace rejoin::node {
 

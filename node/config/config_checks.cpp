@@ -11,12 +11,13 @@
 #include "config/backup_config.h"
 #include "config/config.h"
 #include "config/spellings.h"
+#include "core/core.h"
 #include "rejoin/crdt/value.h"
-#include "rejoin/node/core.h"
+#include "rejoin/node/counter_path.h"
 #include "rejoin/node/text_file.h"
 #include "rejoin/transport/discovery.h"
-#include "rejoin/transport/message.h"
 #include "rejoin/transport/zmq_transport.h"
+#include "wire/message.h"
 
 namespace rejoin::node {
 namespace {

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "rejoin/api/options.h"
 #include "rejoin/crdt/path.h"
-#include "rejoin/node/options.h"
 #include "rejoin/node/quantities.h"
 #include "text/toml_reader.h"
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 
 namespace rejoin::node {
 

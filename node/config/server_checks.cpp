@@ -8,6 +8,7 @@
 #include "rejoin/crdt/chain.h"
 #include "rejoin/node/access_token.h"
 #include "rejoin/node/config_sources.h"
+#include "rejoin/node/space_names.h"
 
 namespace rejoin::node {
 namespace {

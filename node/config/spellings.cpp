@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "platform/tcp_socket.h"
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 
 namespace rejoin::node {
 namespace {

@@ -1,9 +1,9 @@
-#include "rejoin/node/startup.h"
+#include "config/startup.h"
 
 #include <algorithm>
 
 #include "config/config.h"
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 
 namespace rejoin::node {
 
@@ -76,12 +76,6 @@ void fit_to_memory(std::size_t memory_max, CoreOptions& core) {
   bound(core.cache.load_bytes_max, 3);
   bound(core.delta_bytes_max, 16);
   core.outgoing_transfers_max = 1;
-}
-
-Badge complete_badge(Badge stored, bool has_store, const std::function<std::uint64_t()>& random) {
-  while (has_store && stored.store == 0) stored.store = random();
-  while (stored.cluster == 0) stored.cluster = random();
-  return stored;
 }
 
 Status open_member_list(Core& core, bool has_store, std::vector<std::string> known_peers, Now now) {

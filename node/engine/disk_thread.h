@@ -16,7 +16,7 @@
 #include "engine/monitoring/log_queue.h"
 #include "history/archive/archive.h"
 #include "rejoin/node/node_handle.h"
-#include "rejoin/node/sqlite_storage.h"
+#include "storage/sqlite_storage.h"
 
 namespace rejoin::node {
 

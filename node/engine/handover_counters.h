@@ -8,8 +8,8 @@
 
 #include <string>
 
+#include "core/rights.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/node/rights.h"
 
 namespace rejoin::node {
 

@@ -13,8 +13,8 @@
 #include "engine/shared_core.h"
 #include "history/archive/archive.h"
 #include "history/upkeep/upkeep.h"
-#include "rejoin/node/options.h"
-#include "rejoin/node/storage.h"
+#include "rejoin/api/options.h"
+#include "store/storage.h"
 
 namespace rejoin::node {
 

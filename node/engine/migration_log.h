@@ -5,7 +5,7 @@
 #include <cstddef>
 
 #include "engine/monitoring/log_queue.h"
-#include "rejoin/node/sqlite_storage.h"
+#include "storage/sqlite_storage.h"
 
 namespace rejoin::node {
 

@@ -17,6 +17,7 @@
 #include <thread>
 #include <vector>
 
+#include "core/core.h"
 #include "engine/device/memory_bound.h"
 #include "engine/fleet/proofs.h"
 #include "engine/monitoring/log_queue.h"
@@ -24,8 +25,7 @@
 #include "engine/peers/discovery.h"
 #include "engine/shared_core.h"
 #include "platform/spare_memory.h"
-#include "rejoin/node/core.h"
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 #include "rejoin/transport/zmq_transport.h"
 
 namespace rejoin::node {

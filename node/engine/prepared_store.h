@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "rejoin/node/storage.h"
+#include "store/storage.h"
 
 namespace rejoin::node {
 

@@ -1,4 +1,4 @@
-#include "rejoin/node/rights.h"
+#include "core/rights.h"
 
 #include <algorithm>
 #include <utility>

@@ -35,6 +35,8 @@
 
 #include "base/backup_schedule.h"
 #include "base/space_observer.h"
+#include "core/core.h"
+#include "core/rights.h"
 #include "engine/attachments/node_attachments.h"
 #include "engine/callbacks/callback_threads.h"
 #include "engine/callbacks/waits.h"
@@ -56,11 +58,9 @@
 #include "engine/shared_core.h"
 #include "history/erasing/erasing.h"
 #include "platform/forks.h"
-#include "rejoin/node/core.h"
+#include "rejoin/api/options.h"
 #include "rejoin/node/encryption.h"
 #include "rejoin/node/node_handle.h"
-#include "rejoin/node/options.h"
-#include "rejoin/node/rights.h"
 
 namespace rejoin::node {
 

@@ -4,8 +4,8 @@
 #include "engine/node_stopped.h"
 #include "engine/runtime.h"
 #include "engine/spaces/space_use.h"
+#include "host/hosting.h"
 #include "rejoin/crdt/expiry.h"
-#include "rejoin/crdt/hosting.h"
 
 namespace rejoin::node {
 namespace {

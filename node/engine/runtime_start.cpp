@@ -8,6 +8,7 @@
 #include "base/owner_only.h"
 #include "config/config.h"
 #include "config/spellings.h"
+#include "config/startup.h"
 #include "engine/device/unset_clock.h"
 #include "engine/fleet/device_keys.h"
 #include "engine/fleet/proofs.h"
@@ -16,10 +17,9 @@
 #include "engine/prepared_store.h"
 #include "engine/runtime.h"
 #include "platform/spare_memory.h"
-#include "rejoin/node/sqlite_storage.h"
-#include "rejoin/node/startup.h"
 #include "storage/badge_file.h"
 #include "storage/clock_file.h"
+#include "storage/sqlite_storage.h"
 #include "storage/unlock.h"
 
 namespace rejoin::node {

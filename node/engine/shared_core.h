@@ -13,9 +13,9 @@
 #include "base/disk_waits.h"
 #include "base/fair_mutex.h"
 #include "base/time_now.h"
+#include "core/core.h"
 #include "engine/callbacks/deadlock_detection.h"
 #include "engine/spaces/space_table.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node {
 

@@ -4,8 +4,9 @@
 #include <utility>
 
 #include "history/archive/archive.h"
-#include "rejoin/node/core.h"
-#include "rejoin/node/inspect.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/node/space_names.h"
+#include "storage/inspect.h"
 
 namespace rejoin::node {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "history/archive/archive.h"
-#include "rejoin/node/storage.h"
+#include "store/storage.h"
 
 namespace rejoin::node::history {
 

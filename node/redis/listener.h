@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/log_entry.h"
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 
 namespace rejoin::node {
 class Credentials;

@@ -1,5 +1,8 @@
-# Its headers stand beside those of node, in rejoin/node/: core.h, and what that includes.
+# Its interface is private. The plain types that it shares with the API are in rejoin/node/.
 rejoin_library(replication)
+rejoin_layer_headers(core)
+rejoin_layer_headers(store)
+rejoin_use_layers(rejoin_replication host wire store core)
 target_link_libraries(rejoin_replication PUBLIC rejoin::crdt rejoin::transport)
 target_include_directories(rejoin_replication PUBLIC $<BUILD_INTERFACE:${rejoin_SOURCE_DIR}/node/include>)
 if(REJOIN_INSTALL AND NOT "node" IN_LIST rejoin_components)

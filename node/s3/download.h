@@ -4,7 +4,7 @@
 #include <functional>
 
 #include "base/log_entry.h"
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 
 namespace rejoin::node::s3 {
 

@@ -5,13 +5,13 @@
 #include <optional>
 #include <utility>
 
+#include "backup/catalog_repair.h"
 #include "backup/restore.h"
 #include "base/may_exist.h"
 #include "history/queries.h"
 #include "rejoin/crdt/delta.h"
-#include "rejoin/node/core.h"
-#include "rejoin/node/sqlite_storage.h"
-#include "s3/catalog_repair.h"
+#include "rejoin/node/space_names.h"
+#include "storage/sqlite_storage.h"
 
 namespace rejoin::node::s3 {
 namespace {

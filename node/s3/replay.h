@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "rejoin/node/storage.h"
 #include "storage/snapshot/scan.h"
+#include "store/storage.h"
 
 namespace rejoin::node::s3 {
 

@@ -6,7 +6,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "rejoin/crdt/paging.h"
+#include "host/paging.h"
 #include "rejoin/crdt/result.h"
 
 namespace rejoin::node::search {

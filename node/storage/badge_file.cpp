@@ -7,7 +7,6 @@
 #include <random>
 
 #include "rejoin/node/replace_file.h"
-#include "rejoin/node/startup.h"
 
 namespace rejoin::node {
 namespace {
@@ -50,6 +49,12 @@ Badge::Restore restore_in(const json& kept) {
 }
 
 }  // namespace
+
+Badge complete_badge(Badge stored, bool has_store, const std::function<std::uint64_t()>& random) {
+  while (has_store && stored.store == 0) stored.store = random();
+  while (stored.cluster == 0) stored.cluster = random();
+  return stored;
+}
 
 Badge load_badge(const std::string& directory) {
   Badge badge;

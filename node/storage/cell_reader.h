@@ -17,12 +17,12 @@
 #include <vector>
 
 #include "platform/page_cache.h"
-#include "rejoin/node/storage.h"
 #include "storage/commits.h"
 #include "storage/overlay.h"
 #include "storage/reader_connections.h"
 #include "storage/sealed_batch.h"
 #include "storage/snapshot/blocks.h"
+#include "store/storage.h"
 
 namespace rejoin::node::sqlite {
 

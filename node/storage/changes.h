@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "rejoin/node/storage.h"
 #include "storage/commits.h"
 #include "storage/snapshot/scan.h"
+#include "store/storage.h"
 
 namespace rejoin::node::sqlite {
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/owner_only.h"
-#include "rejoin/node/core.h"
+#include "rejoin/node/space_names.h"
 #include "storage/changes.h"
 #include "storage/snapshot/snapshot.h"
 #include "storage/snapshot/update.h"

@@ -14,13 +14,13 @@
 #include <utility>
 #include <vector>
 
-#include "rejoin/node/sqlite_storage.h"
 #include "storage/cell_reader.h"
 #include "storage/commits.h"
 #include "storage/snapshot/scan.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/encrypting_vfs.h"
 #include "storage/sqlite/lock.h"
+#include "storage/sqlite_storage.h"
 #include "storage/tail.h"
 
 namespace rejoin::node::sqlite {

@@ -1,8 +1,8 @@
-#include "rejoin/node/inspect.h"
+#include "storage/inspect.h"
 
 #include <utility>
 
-#include "rejoin/node/core.h"
+#include "rejoin/node/space_names.h"
 #include "storage/disk_store.h"
 #include "storage/loading.h"
 #include "storage/space_opener.h"

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "rejoin/node/storage.h"
 #include "storage/snapshot/cell_queue.h"
 #include "storage/snapshot/scan.h"
+#include "store/storage.h"
 
 namespace rejoin::node::sqlite {
 

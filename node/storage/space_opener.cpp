@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "rejoin/node/core.h"
+#include "rejoin/node/space_names.h"
 #include "storage/loading.h"
 
 namespace rejoin::node::sqlite {

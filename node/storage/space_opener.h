@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "rejoin/node/storage.h"
 #include "storage/disk_store.h"
+#include "store/storage.h"
 
 namespace rejoin::node::sqlite {
 

@@ -1,4 +1,4 @@
-#include "rejoin/node/sqlite_storage.h"
+#include "storage/sqlite_storage.h"
 
 #include <utility>
 

@@ -7,8 +7,9 @@
 
 #include "../node/temp_directory.h"
 #include "process.h"
-#include "rejoin/crdt/transaction.h"
-#include "rejoin/node/sqlite_storage.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
+#include "storage/sqlite_storage.h"
 
 namespace rejoin {
 namespace inspect_command_test {

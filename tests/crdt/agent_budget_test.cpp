@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "property_runs.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/agent/budget.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
 #include "site.h"
 
 namespace rejoin::agent {

@@ -5,10 +5,10 @@
 #include <limits>
 
 #include "../../bench/forecast_accuracy.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/agent/forecast.h"
 #include "rejoin/crdt/agent/windowed_counter.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
 
 namespace rejoin::agent {
 namespace agent_forecast_test {

@@ -6,9 +6,9 @@
 #include <string>
 #include <utility>
 
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/agent/session.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
 #include "site.h"
 
 namespace rejoin::agent {

@@ -8,9 +8,9 @@
 #include <memory>
 #include <set>
 
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/agent/windowed_counter.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
 #include "site.h"
 
 namespace rejoin::agent {

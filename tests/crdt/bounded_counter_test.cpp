@@ -5,10 +5,10 @@
 #include <limits>
 #include <nlohmann/json.hpp>
 
+#include "host/hosting.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/crdt/transaction.h"
 #include "site.h"
 
 namespace rejoin {

@@ -9,9 +9,9 @@
 #include <stdexcept>
 
 #include "property_runs.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/delta.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
 
 namespace rejoin {
 namespace collection_race_test {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
 #include "site.h"
 
 namespace rejoin {

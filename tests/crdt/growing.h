@@ -10,13 +10,13 @@
 #include <string>
 
 #include "../growth.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/agent/budget.h"
 #include "rejoin/crdt/agent/session.h"
 #include "rejoin/crdt/agent/training_run.h"
 #include "rejoin/crdt/agent/windowed_counter.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/crdt/transaction.h"
 
 namespace rejoin::growing {
 

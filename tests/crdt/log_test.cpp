@@ -7,10 +7,10 @@
 #include "cells/packing.h"
 #include "history.h"
 #include "property_runs.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/crdt/transaction.h"
 #include "site.h"
 
 namespace rejoin {

@@ -9,9 +9,9 @@
 #include <optional>
 #include <string>
 
+#include "host/copy_merge.h"
+#include "host/copy_verifier.h"
 #include "paged_site.h"
-#include "rejoin/crdt/copy_merge.h"
-#include "rejoin/crdt/copy_verifier.h"
 
 namespace rejoin {
 

@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "rejoin/crdt/hosting.h"
+#include "host/hosting.h"
 #include "rejoin/crdt/types/bounded_counter.h"
 #include "site.h"
 

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "rejoin/crdt/paging.h"
+#include "host/paging.h"
 #include "site.h"
 
 namespace rejoin {

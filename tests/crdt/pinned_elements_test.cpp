@@ -1,8 +1,8 @@
 // The elements that a subtree removal took stay until it is stable, although its record does not.
 #include <gtest/gtest.h>
 
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
 
 namespace rejoin {
 namespace pinned_elements_test {

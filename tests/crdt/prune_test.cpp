@@ -1,8 +1,8 @@
 // Forgetting removals on some replicas and not on others.
 #include <gtest/gtest.h>
 
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
 #include "store/store.h"
 #include "types/view_access.h"
 

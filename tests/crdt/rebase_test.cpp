@@ -1,5 +1,5 @@
 // A replica that returns after the others have garbage-collected without it.
-#include "rejoin/crdt/rebase.h"
+#include "host/rebase.h"
 
 #include <gtest/gtest.h>
 
@@ -12,11 +12,12 @@
 #include <vector>
 
 #include "merging_site.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/document.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/held_writes.h"
 #include "rejoin/crdt/reserved.h"
-#include "rejoin/crdt/transaction.h"
 
 namespace rejoin::rebase_test {
 

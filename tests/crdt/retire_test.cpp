@@ -1,7 +1,7 @@
 // Replica ids that are left out of the clock.
 #include <gtest/gtest.h>
 
-#include "rejoin/crdt/hosting.h"
+#include "host/hosting.h"
 #include "rejoin/crdt/types/map.h"
 #include "site.h"
 

@@ -8,9 +8,9 @@
 #include <functional>
 #include <nlohmann/json.hpp>
 
+#include "host/hosting.h"
 #include "looking_back.h"
 #include "rejoin/crdt/expiry.h"
-#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/json.h"
 
 namespace rejoin {

@@ -5,8 +5,8 @@
 
 #include <random>
 
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
 #include "site.h"
 
 namespace rejoin {

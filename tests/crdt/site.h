@@ -6,8 +6,8 @@
 
 #include <cstdint>
 
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
 
 namespace rejoin {
 

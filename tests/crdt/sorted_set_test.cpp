@@ -5,8 +5,8 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "host/hosting.h"
 #include "rejoin/crdt/expiry.h"
-#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/revert.h"

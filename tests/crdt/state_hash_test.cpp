@@ -5,8 +5,8 @@
 #include <initializer_list>
 #include <string>
 
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
 
 namespace rejoin {
 namespace state_hash_test {

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/limits.h"
-#include "rejoin/crdt/transaction.h"
 
 namespace rejoin::transaction_size_test {
 

@@ -6,9 +6,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/crdt/transaction.h"
 #include "site.h"
 
 namespace rejoin {

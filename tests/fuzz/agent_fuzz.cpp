@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "fuzz.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/agent/budget.h"
 #include "rejoin/crdt/agent/session.h"
 #include "rejoin/crdt/agent/training_run.h"
@@ -12,7 +13,6 @@
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/crdt/transaction.h"
 #include "worlds.h"
 
 namespace rejoin::fuzz {

@@ -3,7 +3,7 @@
 #include "../transport/messages.h"
 #include "fuzz.h"
 #include "rejoin/crdt/assert.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 #include "worlds.h"
 
 namespace rejoin::fuzz {

@@ -3,6 +3,7 @@
 
 #include "../node/metric_samples.h"
 #include "embedded.h"
+#include "host/paging.h"
 #include "rejoin/node/admin_client.h"
 
 namespace rejoin::node {

@@ -17,9 +17,9 @@
 
 #include "admin_lines.h"
 #include "nodes.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/agent/budget.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
 #include "server/operations/operations.h"
 #include "temp_directory.h"
 

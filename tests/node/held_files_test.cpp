@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "nodes.h"
-#include "rejoin/node/sqlite_storage.h"
+#include "storage/sqlite_storage.h"
 #include "temp_directory.h"
 
 namespace rejoin::node::held_files_test {

@@ -6,9 +6,9 @@
 #include <random>
 
 #include "history/archive/archive.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/name_mark.h"
-#include "rejoin/crdt/transaction.h"
 
 namespace rejoin::node::history {
 

@@ -1,8 +1,9 @@
-#include "rejoin/node/inspect.h"
+#include "storage/inspect.h"
 
 #include <gtest/gtest.h>
 
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 #include "store_contents.h"
 
 namespace rejoin::node {

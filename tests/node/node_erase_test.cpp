@@ -13,7 +13,7 @@
 #include "readable_bytes.h"
 #include "rejoin/crdt/history.h"
 #include "rejoin/node/admin_client.h"
-#include "rejoin/node/inspect.h"
+#include "storage/inspect.h"
 #include "temp_directory.h"
 
 namespace rejoin::node {

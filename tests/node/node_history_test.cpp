@@ -7,7 +7,7 @@
 #include "nodes.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/node/admin_client.h"
-#include "rejoin/node/inspect.h"
+#include "storage/inspect.h"
 #include "temp_directory.h"
 
 namespace rejoin::node {

@@ -4,11 +4,11 @@
 
 #include <nlohmann/json.hpp>
 
+#include "core/core.h"
 #include "nodes.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/node/admin_client.h"
-#include "rejoin/node/core.h"
-#include "rejoin/node/inspect.h"
+#include "storage/inspect.h"
 #include "temp_directory.h"
 
 namespace rejoin::node {

@@ -2,9 +2,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "core/core.h"
 #include "nodes.h"
 #include "rejoin/node/key_file.h"
-#include "rejoin/node/sqlite_storage.h"
+#include "storage/sqlite_storage.h"
 #include "temp_directory.h"
 
 namespace rejoin::node {

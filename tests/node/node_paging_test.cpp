@@ -3,6 +3,7 @@
 
 #include <future>
 
+#include "host/paging.h"
 #include "nodes.h"
 #include "temp_directory.h"
 

@@ -14,7 +14,7 @@
 #include "full_disk.h"
 #include "nodes.h"
 #include "rejoin/crdt/agent/session.h"
-#include "rejoin/node/sqlite_storage.h"
+#include "storage/sqlite_storage.h"
 #include "temp_directory.h"
 
 namespace rejoin::node {

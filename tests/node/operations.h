@@ -6,9 +6,9 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/crdt/transaction.h"
 #include "server/operations/operations.h"
 
 namespace rejoin::node {

@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "admin_lines.h"
+#include "host/paging.h"
 #include "nodes.h"
 #include "slow_reads.h"
 #include "temp_directory.h"

@@ -1,5 +1,5 @@
 // Nodes that answer requests for rights of bounded counters, and decrements that wait for them.
-#include "rejoin/node/rights.h"
+#include "core/rights.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -5,6 +5,7 @@
 #include <random>
 #include <thread>
 
+#include "host/paging.h"
 #include "nodes.h"
 #include "rejoin/crdt/types/map_walk.h"
 #include "temp_directory.h"

@@ -6,7 +6,7 @@
 
 #include <cerrno>
 
-#include "rejoin/node/sqlite_storage.h"
+#include "storage/sqlite_storage.h"
 #include "temp_directory.h"
 
 namespace store_lock_test {

@@ -3,7 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "nodes.h"
-#include "rejoin/node/inspect.h"
+#include "rejoin/node/space_names.h"
+#include "storage/inspect.h"
 #include "temp_directory.h"
 
 namespace rejoin::node::system_spaces_test {

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "../crdt/paged_site.h"
-#include "rejoin/node/core.h"
-#include "rejoin/node/storage.h"
+#include "core/core.h"
+#include "store/storage.h"
 
 namespace rejoin::node::core_dirty_cells_test {
 

@@ -1,9 +1,9 @@
 // Spaces that are lent to other threads: what the core defers, and what it makes of their commits.
 #include <gmock/gmock.h>
 
+#include "core/lease.h"
 #include "core_world.h"
 #include "rejoin/crdt/expiry.h"
-#include "rejoin/node/lease.h"
 
 namespace rejoin::node::core_leases_test {
 

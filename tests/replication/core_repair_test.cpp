@@ -7,8 +7,8 @@
 #include <tuple>
 
 #include "fleet_cluster.h"
+#include "host/repair.h"
 #include "rejoin/crdt/limits.h"
-#include "rejoin/crdt/repair.h"
 #include "written_cells.h"
 
 namespace rejoin::node::worlds::core_repair_test {

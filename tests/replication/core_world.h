@@ -13,13 +13,13 @@
 #include <utility>
 #include <vector>
 
+#include "core/core.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/delta.h"
 #include "rejoin/crdt/types/map.h"
-#include "rejoin/node/core.h"
-#include "rejoin/node/storage.h"
-#include "rejoin/transport/message.h"
-#include "rejoin/transport/routes.h"
+#include "store/storage.h"
+#include "wire/message.h"
+#include "wire/routes.h"
 
 namespace rejoin::node::worlds {
 

@@ -6,7 +6,8 @@
 
 #include <list>
 
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 #include "replica/recent_events.h"
 
 namespace rejoin::node {

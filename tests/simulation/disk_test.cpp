@@ -5,7 +5,8 @@
 
 #include <set>
 
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 
 namespace rejoin::simulation {
 namespace disk_test {

@@ -1,5 +1,5 @@
 // Rights of bounded counters find their way to who waits for them, once there is one.
-#include "rejoin/node/rights.h"
+#include "core/rights.h"
 
 #include <gtest/gtest.h>
 

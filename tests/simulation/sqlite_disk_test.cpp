@@ -3,7 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 
 namespace rejoin::simulation {
 namespace sqlite_disk_test {

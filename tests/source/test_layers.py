@@ -6,6 +6,7 @@ include path cannot: relative includes and public headers.
 
 import re
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -13,9 +14,11 @@ from real_nodes import ROOT
 
 # From the bottom to the top. Layers on one line are side by side, and do not include each other.
 LEVELS = [
+    ["crdt/host"],
     ["support/platform", "support/text", "support/websocket", "crdt/src"],
     ["transport", "crdt/agent"],
-    ["node/replication", "node/base"],
+    ["node/replication"],
+    ["node/base"],
     ["node/config", "node/storage"],
     ["node/history", "node/attachments"],
     ["node/backup", "node/engine", "node/search", "node/server"],
@@ -38,6 +41,11 @@ FORBIDDEN = {
     "node/server": {"node/replication", "node/storage", "node/history", "node/attachments"},
     "node/redis": {"node/replication", "node/storage", "node/history", "node/engine"},
 }
+CORE = ["node/replication/core", "node/replication/src", "transport/wire"]
+PRIVATE_ROOTS = (
+    "node support crdt crdt/src transport transport/src node/replication node/replication/src"
+)
+INCLUDE_PATH = [*(ROOT / name for name in PRIVATE_ROOTS.split()), *ROOT.glob("*/include")]
 LINUX_ONLY = r'\b(eventfd|accept4|prctl|epoll_\w+|signalfd|statx|mallinfo2?)\(|"/proc/'
 
 
@@ -50,9 +58,28 @@ def layer_of(file: Path) -> str | None:
 
 
 def resolve(file: Path, header: str) -> Path | None:
-    roots = ["node", "support", "crdt", "crdt/src", "transport/src", "node/replication/src"]
-    found = (root / header for root in [file.parent, *(ROOT / name for name in roots)])
+    found = (root / header for root in [file.parent, *INCLUDE_PATH])
     return next((path.resolve() for path in found if path.is_file()), None)
+
+
+@cache
+def includes_of(file: Path) -> list[str]:
+    return re.findall(r'^\s*#\s*include\s*["<](.+)[">]', file.read_text(), re.MULTILINE)
+
+
+@cache
+def headers_of(file: Path) -> set[Path]:
+    return {path for header in includes_of(file) if (path := resolve(file, header))}
+
+
+def core_headers_reached(folder: str) -> set[Path]:
+    """Follows includes through any number of headers."""
+    reached: set[Path] = set()
+    found = set(sources(folder))
+    while found:
+        reached |= found
+        found = {header for file in found for header in headers_of(file)} - reached
+    return {file for file in reached if any(file.is_relative_to(ROOT / part) for part in CORE)}
 
 
 def is_allowed(file: Path, header: str) -> bool:
@@ -60,7 +87,7 @@ def is_allowed(file: Path, header: str) -> bool:
     for prefix, users in PUBLIC.items():
         if header.startswith(prefix):
             return layer in users
-    target = resolve(file, header)
+    target = None if header.startswith("rejoin/") else resolve(file, header)
     other = layer_of(target) if target else None
     if layer is None or other in (None, layer):
         return True
@@ -69,11 +96,7 @@ def is_allowed(file: Path, header: str) -> bool:
 
 @pytest.mark.parametrize("layer", LEVEL)
 def test_includes_point_down(layer):
-    includes = [
-        (file, header)
-        for file in sources(layer)
-        for header in re.findall(r'^\s*#\s*include\s*["<](.+)[">]', file.read_text(), re.MULTILINE)
-    ]
+    includes = [(file, header) for file in sources(layer) for header in includes_of(file)]
     assert includes
     assert [include for include in includes if not is_allowed(*include)] == []
 
@@ -93,6 +116,15 @@ def test_includes_point_down(layer):
 )
 def test_a_wrong_include_is_found(file, header):
     assert not is_allowed(ROOT / file, header)
+
+
+@pytest.mark.parametrize("layer", ["node/server", "node/redis", "node/s3"])
+def test_no_header_of_the_core_is_reached(layer):
+    assert core_headers_reached(layer) == set()
+
+
+def test_a_header_of_the_core_is_found_through_other_headers():
+    assert ROOT / "transport/wire/message.h" in core_headers_reached("node/search")
 
 
 def test_every_folder_of_the_node_is_a_layer_with_a_readme():

@@ -18,7 +18,10 @@ FOLDERS = {
     SERVER: "io requests reads operations attachments access threads state commands http .",
 }
 # Matches the includes of a component's own headers.
-OWN_INCLUDE = {REPLICATION: r'^#include "(?!rejoin/)(.+)"', SERVER: r'^#include "server/(.+)"'}
+OWN_INCLUDE = {
+    REPLICATION: r'^#include "(?!(?:rejoin|host|wire|store|core)/)(.+)"',
+    SERVER: r'^#include "server/(.+)"',
+}
 
 
 def sources(component):

@@ -4,13 +4,13 @@
 #include <unistd.h>
 
 #include "../node/store_contents.h"
+#include "core/core.h"
 #include "disks/disk.h"
 #include "disks/sqlite_vfs.h"
 #include "older_formats.h"
 #include "rejoin/node/backup.h"
-#include "rejoin/node/core.h"
-#include "rejoin/node/inspect.h"
 #include "small_spaces.h"
+#include "storage/inspect.h"
 
 namespace rejoin::node::catalog_test {
 

@@ -5,8 +5,8 @@
 #include <random>
 
 #include "disks/sqlite_vfs.h"
-#include "rejoin/node/sqlite_storage.h"
 #include "storage/sqlite/connection.h"
+#include "storage/sqlite_storage.h"
 
 namespace rejoin::node::cell_reader_test {
 

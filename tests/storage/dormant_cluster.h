@@ -12,11 +12,11 @@
 #include <utility>
 #include <vector>
 
+#include "config/startup.h"
+#include "core/core.h"
 #include "disks/disk.h"
 #include "rejoin/crdt/types/map.h"
 #include "rejoin/crdt/types/register.h"
-#include "rejoin/node/core.h"
-#include "rejoin/node/startup.h"
 
 namespace rejoin::node {
 

@@ -6,7 +6,8 @@
 #include "disks/sqlite_vfs.h"
 #include "history/archive/archive.h"
 #include "history/keep.h"
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 
 namespace rejoin::node::history {
 namespace history_dormancy_test {

@@ -13,7 +13,7 @@
 #include "history/queries.h"
 #include "rejoin/crdt/delta.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/node/sqlite_storage.h"
+#include "storage/sqlite_storage.h"
 
 namespace rejoin::node::history {
 namespace history_faults_test {

@@ -5,8 +5,9 @@
 #include <string>
 #include <utility>
 
-#include "rejoin/crdt/transaction.h"
-#include "rejoin/node/storage.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
+#include "store/storage.h"
 
 namespace rejoin::node::small_spaces {
 

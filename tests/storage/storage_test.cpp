@@ -1,12 +1,13 @@
 // Documents into a storage and out again.
-#include "rejoin/node/storage.h"
+#include "store/storage.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
 #include "../node/store_contents.h"
 #include "disks/sqlite_vfs.h"
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 
 namespace rejoin::node {
 namespace storage_test {

@@ -1,4 +1,4 @@
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "../crdt/generators.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/limits.h"
-#include "rejoin/crdt/transaction.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::transport {
 

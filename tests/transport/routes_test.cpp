@@ -1,13 +1,13 @@
 // Several connections under one name.
-#include "rejoin/transport/routes.h"
+#include "wire/routes.h"
 
 #include <gtest/gtest.h>
 
 #include <chrono>
 #include <string>
 
-#include "rejoin/transport/message.h"
 #include "transports.h"
+#include "wire/message.h"
 
 namespace rejoin::transport::routes_test {
 

@@ -1,8 +1,9 @@
-#include "rejoin/transport/shared_encoding.h"
+#include "wire/shared_encoding.h"
 
 #include <gtest/gtest.h>
 
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 
 namespace rejoin::transport::shared_encoding_test {
 

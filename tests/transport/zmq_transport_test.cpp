@@ -19,8 +19,8 @@
 #include <vector>
 #include <zmq.hpp>
 
-#include "rejoin/transport/message.h"
 #include "transports.h"
+#include "wire/message.h"
 
 namespace rejoin::transport {
 namespace zmq_transport_test {

@@ -8,7 +8,7 @@
 
 #include "rejoin.capnp.h"
 #include "rejoin/crdt/result.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::transport {
 

@@ -4,7 +4,7 @@
 // of its segment count, a packed one with the tag of a word that is not zero. Its last eight bytes
 // are a checksum: a message in which a bit was flipped on the way may still parse, and what it says
 // would be taken into the state.
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 #include <capnp/message.h>
 #include <capnp/serialize-packed.h>
@@ -21,7 +21,7 @@
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/hash.h"
 #include "rejoin/crdt/value.h"
-#include "rejoin/transport/shared_encoding.h"
+#include "wire/shared_encoding.h"
 
 namespace rejoin::transport {
 namespace {

@@ -2,7 +2,7 @@
 // what breaks it.
 #pragma once
 
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::transport {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "rejoin/transport/discovery.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 #include "zmq_sockets.h"
 
 namespace rejoin::transport {

@@ -1,8 +1,8 @@
-#include "rejoin/transport/routes.h"
+#include "wire/routes.h"
 
 #include <algorithm>
 
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::transport {
 

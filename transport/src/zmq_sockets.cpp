@@ -11,7 +11,7 @@
 
 #include "authenticator.h"
 #include "host_names.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::transport {
 namespace {

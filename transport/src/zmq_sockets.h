@@ -14,8 +14,8 @@
 #include "listener.h"
 #include "rejoin/crdt/result.h"
 #include "rejoin/transport/endpoint.h"
-#include "rejoin/transport/routes.h"
 #include "rejoin/transport/zmq_transport.h"
+#include "wire/routes.h"
 #include "wss/tunnel.h"
 
 namespace rejoin::transport {

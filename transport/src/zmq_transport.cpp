@@ -11,7 +11,7 @@
 
 #include "rejoin/transport/blocked_signals.h"
 #include "rejoin/transport/discovery.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 #include "zmq_impl.h"
 
 namespace rejoin::transport {

@@ -8,7 +8,7 @@
 #include "answer_fields.h"
 #include "command.h"
 #include "rejoin/crdt/path.h"
-#include "rejoin/node/core.h"
+#include "rejoin/node/space_names.h"
 #include "rejoin/node/time_text.h"
 #include "running_space.h"
 #include "space_pages.h"

@@ -3,8 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "host/paging.h"
 #include "rejoin/crdt/limits.h"
-#include "rejoin/crdt/paging.h"
 
 namespace rejoin {
 

@@ -7,9 +7,9 @@
 #include "document/pruner.h"
 #include "document/retire.h"
 #include "document/stored_form.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/limits.h"
-#include "rejoin/crdt/transaction.h"
 
 namespace rejoin {
 

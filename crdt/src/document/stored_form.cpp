@@ -6,9 +6,9 @@
 
 #include "cells/cell_codec.h"
 #include "deltas/join_sequence.h"
+#include "host/hosting.h"
 #include "nodes/node_paths.h"
 #include "rejoin/crdt/assert.h"
-#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/limits.h"
 #include "segments/segment_codec.h"
 #include "segments/segments.h"

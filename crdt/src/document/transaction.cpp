@@ -1,9 +1,10 @@
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
 
 #include <utility>
 
+#include "host/hosting.h"
 #include "rejoin/crdt/assert.h"
-#include "rejoin/crdt/hosting.h"
+#include "rejoin/crdt/document.h"
 #include "store/store.h"
 
 namespace rejoin {

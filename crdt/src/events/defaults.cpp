@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
+#include "host/hosting.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/hash.h"
 #include "rejoin/crdt/history.h"
-#include "rejoin/crdt/hosting.h"
 
 namespace rejoin {
 namespace {

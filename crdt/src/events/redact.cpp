@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "cells/effect.h"
+#include "host/paging.h"
 #include "nodes/node_paths.h"
 #include "rejoin/crdt/codec.h"
-#include "rejoin/crdt/paging.h"
 #include "rejoin/crdt/reserved.h"
 
 namespace rejoin {

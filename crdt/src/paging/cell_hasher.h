@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "rejoin/crdt/paging.h"
+#include "host/paging.h"
 #include "store/store.h"
 #include "values/function_ref.h"
 

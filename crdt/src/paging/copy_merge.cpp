@@ -1,6 +1,6 @@
 // The duplicate takes over the copy's clock first, and then joins its cells in key order. Each cell
 // is joined once, against `ours_`: the clock that the document has without the copy.
-#include "rejoin/crdt/copy_merge.h"
+#include "host/copy_merge.h"
 
 #include <algorithm>
 #include <map>
@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "deltas/delta_joiner.h"
+#include "host/repair.h"
 #include "nodes/node_paths.h"
 #include "paging/partial_copy.h"
 #include "rebase/reinsertions.h"
-#include "rejoin/crdt/repair.h"
 #include "segments/segment_codec.h"
 #include "segments/segments.h"
 #include "segments/sequence_merge.h"

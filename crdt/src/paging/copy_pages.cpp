@@ -5,10 +5,10 @@
 #include <algorithm>
 
 #include "cells/packing.h"
+#include "host/repair.h"
 #include "paging/pager.h"
 #include "paging/partial_copy.h"
 #include "rejoin/crdt/codec.h"
-#include "rejoin/crdt/repair.h"
 #include "store/store.h"
 
 namespace rejoin {

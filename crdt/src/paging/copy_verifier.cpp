@@ -1,4 +1,4 @@
-#include "rejoin/crdt/copy_verifier.h"
+#include "host/copy_verifier.h"
 
 #include <algorithm>
 #include <string>

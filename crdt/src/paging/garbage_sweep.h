@@ -16,7 +16,7 @@ class Store;
 
 class GarbageSweep {
  public:
-  // See load_garbage() in rejoin/crdt/paging.h.
+  // See load_garbage() in host/paging.h.
   Result<bool> load(Store& store, const Clock& stable, std::size_t removed_min);
   // Loads the same cells, but leaves them in the queue. Throws LoadError.
   void read_ahead(Store& store, const Clock& stable, std::size_t removed_min) const;

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "host/paging.h"
 #include "nodes/node.h"
-#include "rejoin/crdt/paging.h"
 #include "values/function_ref.h"
 
 namespace rejoin {

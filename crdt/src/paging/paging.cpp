@@ -1,4 +1,4 @@
-#include "rejoin/crdt/paging.h"
+#include "host/paging.h"
 
 #include "document/stored_form.h"
 #include "paging/pager.h"

@@ -4,9 +4,9 @@
 #include <iterator>
 #include <utility>
 
+#include "host/paging.h"
 #include "paging/index_cells.h"
 #include "rejoin/crdt/codec.h"
-#include "rejoin/crdt/paging.h"
 
 namespace rejoin {
 

@@ -3,8 +3,8 @@
 
 #include "deltas/delta_joiner.h"
 #include "expiry/sweep_budget.h"
+#include "host/paging.h"
 #include "paging/pager.h"
-#include "rejoin/crdt/paging.h"
 #include "store/store.h"
 #include "types/view_access.h"
 

@@ -11,8 +11,8 @@
 #include <unordered_map>
 #include <vector>
 
+#include "host/paging.h"
 #include "nodes/node.h"
-#include "rejoin/crdt/paging.h"
 #include "rejoin/crdt/types/sorted_set.h"
 #include "values/function_ref.h"
 

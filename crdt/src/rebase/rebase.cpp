@@ -1,4 +1,4 @@
-#include "rejoin/crdt/rebase.h"
+#include "host/rebase.h"
 
 #include <algorithm>
 #include <functional>
@@ -14,10 +14,10 @@
 #include "document/looks.h"
 #include "expiry/copy.h"
 #include "expiry/timetable.h"
+#include "host/paging.h"
 #include "rebase/holding.h"
 #include "rebase/split_writes.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/crdt/paging.h"
 #include "rejoin/crdt/reserved.h"
 #include "types/sorted_set/scores.h"
 #include "types/view_access.h"

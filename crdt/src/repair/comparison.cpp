@@ -4,10 +4,10 @@
 #include <map>
 #include <utility>
 
+#include "host/repair.h"
 #include "nodes/node_paths.h"
 #include "paging/cell_hasher.h"
 #include "paging/pager.h"
-#include "rejoin/crdt/repair.h"
 #include "rejoin/crdt/reserved.h"
 #include "types/view_access.h"
 

@@ -2,11 +2,11 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "host/repair.h"
 #include "paging/pager.h"
 #include "rebase/holding.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/limits.h"
-#include "rejoin/crdt/repair.h"
 #include "rejoin/crdt/reserved.h"
 #include "types/view_access.h"
 

@@ -1,8 +1,8 @@
 #include <utility>
 
 #include "document/stored_form.h"
+#include "host/repair.h"
 #include "nodes/node_paths.h"
-#include "rejoin/crdt/repair.h"
 #include "types/view_access.h"
 
 namespace rejoin {

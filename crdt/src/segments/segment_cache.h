@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <list>
 
-#include "rejoin/crdt/paging.h"
+#include "host/paging.h"
 
 namespace rejoin {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "cells/cell_codec.h"
-#include "rejoin/crdt/paging.h"
+#include "host/paging.h"
 
 namespace rejoin {
 

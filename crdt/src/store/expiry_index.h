@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "rejoin/crdt/paging.h"
+#include "host/paging.h"
 
 namespace rejoin {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "rejoin/crdt/hosting.h"
+#include "host/hosting.h"
 #include "rejoin/crdt/types/map.h"
 #include "store/store.h"
 #include "types/counter_sum.h"

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "expiry/timetable.h"
+#include "host/hosting.h"
 #include "rejoin/crdt/assert.h"
-#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/types/map_walk.h"
 #include "store/store.h"
 #include "types/view_access.h"

@@ -3,8 +3,8 @@
 #include <mutex>
 #include <set>
 
+#include "host/hosting.h"
 #include "rejoin/crdt/assert.h"
-#include "rejoin/crdt/hosting.h"
 #include "types/view_access.h"
 
 namespace rejoin {

@@ -1,4 +1,4 @@
-#include "rejoin/crdt/hosting.h"
+#include "host/hosting.h"
 
 #include <zstd.h>
 

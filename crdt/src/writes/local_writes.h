@@ -13,8 +13,9 @@
 
 #include "cells/effect.h"
 #include "nodes/node_tree.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/assert.h"
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/crdt/document.h"
 #include "sequence/sequence.h"
 #include "store/cells.h"
 #include "store/changed_nodes.h"

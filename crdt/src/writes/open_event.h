@@ -7,7 +7,8 @@
 
 #include "cells/effect.h"
 #include "nodes/node.h"
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 #include "sequence/hunks.h"
 #include "store/cells.h"
 

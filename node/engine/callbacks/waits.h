@@ -8,6 +8,7 @@
 #include <mutex>
 #include <string>
 
+#include "core/core.h"
 #include "rejoin/node/space.h"
 
 namespace rejoin::node {

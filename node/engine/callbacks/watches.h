@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "base/named_path.h"
+#include "core/core.h"
 #include "engine/callbacks/callback_threads.h"
 #include "rejoin/api/space.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node {
 

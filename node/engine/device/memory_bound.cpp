@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/startup.h"
 #include "engine/monitoring/log.h"
+#include "host/hosting.h"
 #include "platform/code_pages.h"
 #include "platform/spare_memory.h"
 #include "platform/transient_memory.h"
-#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/node/history.h"
-#include "rejoin/node/startup.h"
 
 namespace rejoin::node {
 namespace {

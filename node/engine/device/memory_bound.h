@@ -7,10 +7,10 @@
 #include <map>
 #include <string>
 
+#include "core/core.h"
 #include "engine/monitoring/log_queue.h"
 #include "platform/system.h"
-#include "rejoin/node/core.h"
-#include "rejoin/node/sqlite_storage.h"
+#include "storage/sqlite_storage.h"
 
 namespace rejoin::node {
 

@@ -1,7 +1,7 @@
 #include "engine/device/unset_clock.h"
 
+#include "host/hosting.h"
 #include "rejoin/crdt/codec.h"
-#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/node/time_text.h"
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "rejoin/node/core.h"
+#include "core/core.h"
 
 namespace rejoin::node {
 

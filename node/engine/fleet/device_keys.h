@@ -6,8 +6,8 @@
 #include <map>
 #include <string>
 
-#include "rejoin/node/core.h"
-#include "rejoin/node/options.h"
+#include "core/core.h"
+#include "rejoin/api/options.h"
 #include "rejoin/transport/zmq_transport.h"
 
 namespace rejoin::node {

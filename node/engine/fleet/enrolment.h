@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "rejoin/node/core.h"
+#include "core/core.h"
 #include "rejoin/transport/transport.h"
 #include "rejoin/transport/zmq_transport.h"
 

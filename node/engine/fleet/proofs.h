@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "rejoin/node/core.h"
-#include "rejoin/node/options.h"
+#include "core/core.h"
+#include "rejoin/api/options.h"
 #include "rejoin/transport/zmq_transport.h"
 
 namespace rejoin::node {

@@ -4,7 +4,7 @@
 #include <atomic>
 #include <cstdint>
 
-#include "rejoin/node/core.h"
+#include "core/core.h"
 
 namespace rejoin::node {
 

@@ -7,8 +7,8 @@
 #include <set>
 #include <string>
 
+#include "core/core.h"
 #include "engine/peers/discovery.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node {
 

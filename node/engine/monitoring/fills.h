@@ -13,7 +13,7 @@
 #include "engine/monitoring/catch_up.h"
 #include "engine/monitoring/log_queue.h"
 #include "engine/shared_core.h"
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 
 namespace rejoin::node {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/listener_health.h"
-#include "rejoin/node/core.h"
+#include "core/core.h"
 
 namespace rejoin::node {
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/log_entry.h"
-#include "rejoin/node/core.h"
+#include "core/core.h"
 
 namespace spdlog {
 class logger;

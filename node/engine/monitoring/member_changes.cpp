@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::node {
 namespace {

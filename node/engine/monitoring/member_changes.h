@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "core/core.h"
 #include "rejoin/node/node_handle.h"
 
 namespace rejoin::node {

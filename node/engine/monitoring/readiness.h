@@ -7,8 +7,8 @@
 #include <mutex>
 #include <string>
 
+#include "core/core.h"
 #include "engine/monitoring/catch_up.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node {
 

@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "core/core.h"
 #include "engine/monitoring/log_queue.h"
 #include "engine/peers/known_peers.h"
-#include "rejoin/node/core.h"
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 #include "rejoin/transport/zmq_transport.h"
 
 namespace rejoin::node {

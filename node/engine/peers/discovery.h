@@ -14,9 +14,9 @@
 #include <string>
 #include <vector>
 
+#include "core/core.h"
 #include "engine/monitoring/log_queue.h"
-#include "rejoin/node/core.h"
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 #include "rejoin/transport/discovery.h"
 #include "rejoin/transport/zmq_transport.h"
 

@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "rejoin/node/replace_file.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::node {
 namespace {

@@ -5,10 +5,10 @@
 
 #include "config/config.h"
 #include "config/spellings.h"
+#include "config/startup.h"
 #include "engine/fleet/device_keys.h"
 #include "engine/monitoring/log.h"
 #include "engine/node_stopped.h"
-#include "rejoin/node/startup.h"
 
 namespace rejoin::node {
 namespace {

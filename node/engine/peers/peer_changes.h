@@ -5,7 +5,7 @@
 #include <string>
 
 #include "engine/network_thread.h"
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 
 namespace rejoin::node {
 

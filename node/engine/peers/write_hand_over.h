@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "rejoin/node/core.h"
+#include "core/core.h"
 
 namespace rejoin::node {
 

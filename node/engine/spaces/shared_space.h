@@ -11,7 +11,7 @@
 #include <string>
 
 #include "base/fair_mutex.h"
-#include "rejoin/node/lease.h"
+#include "core/lease.h"
 
 namespace rejoin::node {
 

@@ -4,8 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "host/hosting.h"
 #include "rejoin/crdt/held_writes.h"
-#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/types/map.h"
 #include "rejoin/node/space.h"

@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "history/archive/archive.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
 #include "rejoin/node/history.h"
 
 namespace rejoin::node {

@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "core/core.h"
 #include "history/archive/archive.h"
 #include "history/upkeep/device_questions.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node::history {
 

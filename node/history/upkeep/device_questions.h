@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
+#include "core/core.h"
 #include "history/archive/archive.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node::history {
 

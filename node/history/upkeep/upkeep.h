@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "base/log_entry.h"
+#include "core/core.h"
 #include "history/upkeep/backfill.h"
 #include "history/upkeep/window.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node::history {
 

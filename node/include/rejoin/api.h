@@ -1,8 +1,8 @@
 // The application API: what a service needs to run a node and to use its spaces. Start with
 // rejoin::node::Node and rejoin::node::Space, or with the guide (docs/how-to/cpp.md).
 //
-// It omits the replication protocol, the wire messages and Document. For those, and for history
-// queries, attachments and search, include rejoin/rejoin.h or the feature's header.
+// For Document, history queries, attachments and search, include rejoin/rejoin.h or the feature's
+// header.
 #pragma once
 
 #include "rejoin/api/expiry.h"

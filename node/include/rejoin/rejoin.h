@@ -3,6 +3,7 @@
 #pragma once
 
 #include "rejoin/api.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/agent/budget.h"
 #include "rejoin/crdt/agent/forecast.h"
 #include "rejoin/crdt/agent/session.h"
@@ -11,7 +12,6 @@
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/crdt/transaction.h"
 #include "rejoin/node/affinity.h"
 #include "rejoin/node/attachments.h"
 #include "rejoin/node/node.h"

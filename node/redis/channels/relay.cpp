@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "host/paging.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/limits.h"
 

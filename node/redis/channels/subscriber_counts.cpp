@@ -2,8 +2,8 @@
 
 #include <random>
 
+#include "host/paging.h"
 #include "redis/commands/layout.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node::redis {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "rejoin/crdt/paging.h"
+#include "host/paging.h"
 #include "rejoin/crdt/types/large_values.h"
 #include "rejoin/crdt/types/subtree.h"
 

@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 
+#include "host/paging.h"
 #include "redis/commands/key_cursors.h"
 #include "redis/execution/client.h"
 #include "rejoin/node/space.h"

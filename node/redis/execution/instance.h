@@ -14,8 +14,8 @@
 #include "redis/execution/mailbox.h"
 #include "redis/execution/script_cache.h"
 #include "redis/protocol/request_parser.h"
+#include "rejoin/api/options.h"
 #include "rejoin/node/node_handle.h"
-#include "rejoin/node/options.h"
 #include "server/access/tokens.h"
 
 namespace rejoin::node::redis {

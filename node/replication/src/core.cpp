@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "core_impl.h"
-#include "rejoin/crdt/hosting.h"
-#include "rejoin/crdt/paging.h"
+#include "host/hosting.h"
+#include "host/paging.h"
 #include "replica/copies.h"
 #include "replica/currency.h"
 #include "replica/writer.h"

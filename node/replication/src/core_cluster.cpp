@@ -4,7 +4,7 @@
 #include <set>
 
 #include "core_impl.h"
-#include "rejoin/crdt/hosting.h"
+#include "host/hosting.h"
 #include "replica/collection.h"
 
 namespace rejoin::node {

@@ -4,15 +4,15 @@
 
 #include "cluster/device_status.h"
 #include "common/overloaded.h"
-#include "rejoin/crdt/hosting.h"
-#include "rejoin/crdt/paging.h"
-#include "rejoin/transport/routes.h"
+#include "host/hosting.h"
+#include "host/paging.h"
 #include "replica/copies.h"
 #include "replica/machine.h"
 #include "replica/push.h"
 #include "replica/reconciliation.h"
 #include "replica/rounds.h"
 #include "replica/transfers.h"
+#include "wire/routes.h"
 
 namespace rejoin::node {
 

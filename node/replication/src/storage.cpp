@@ -1,9 +1,9 @@
-#include "rejoin/node/storage.h"
+#include "store/storage.h"
 
 #include <utility>
 
+#include "core/core.h"
 #include "rejoin/crdt/delta.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node {
 namespace {

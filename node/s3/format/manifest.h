@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "rejoin/crdt/path.h"
 #include "rejoin/node/backup.h"
 #include "storage/commits.h"
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "rejoin/node/search.h"
+#include "rejoin/node/space_names.h"
 
 namespace rejoin::node::search {
 

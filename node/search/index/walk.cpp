@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "rejoin/crdt/paging.h"
+#include "host/paging.h"
 #include "rejoin/crdt/types/map_walk.h"
 
 namespace rejoin::node::search {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "rejoin/node/space_names.h"
 #include "search/failure.h"
 #include "search/text/tokenizer.h"
 

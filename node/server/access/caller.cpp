@@ -5,6 +5,7 @@
 #include "rejoin/crdt/chain.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/revert.h"
+#include "rejoin/node/space_names.h"
 
 namespace rejoin::node {
 

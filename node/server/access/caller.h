@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "rejoin/api/options.h"
 #include "rejoin/crdt/history.h"
-#include "rejoin/node/options.h"
 
 namespace rejoin::node {
 

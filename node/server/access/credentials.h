@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/listener_health.h"
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 #include "server/access/file_changes.h"
 #include "server/access/tokens.h"
 #include "server/io/tls.h"

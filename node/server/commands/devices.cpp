@@ -5,6 +5,7 @@
 
 #include "rejoin/crdt/held_writes.h"
 #include "rejoin/crdt/json.h"
+#include "rejoin/node/space_names.h"
 #include "server/commands/command.h"
 #include "server/commands/commit.h"
 #include "server/commands/space_pages.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "host/paging.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/crdt/paging.h"
 #include "server/commands/authorization.h"
 #include "server/commands/places.h"
 #include "server/commands/table.h"

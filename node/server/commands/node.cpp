@@ -5,6 +5,7 @@
 
 #include "base/counters.h"
 #include "base/time_now.h"
+#include "rejoin/node/space_names.h"
 #include "server/commands/command.h"
 #include "server/commands/space_pages.h"
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "rejoin/crdt/types/map_walk.h"
+#include "rejoin/node/space_names.h"
 #include "server/commands/command.h"
 #include "server/commands/space_pages.h"
 #include "server/reads/reading.h"

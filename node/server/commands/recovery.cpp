@@ -6,7 +6,7 @@
 
 #include "rejoin/crdt/name_mark.h"
 #include "rejoin/crdt/types/map.h"
-#include "rejoin/node/rights.h"
+#include "rejoin/node/counter_path.h"
 #include "server/commands/command.h"
 #include "server/commands/commit.h"
 

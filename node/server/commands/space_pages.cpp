@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "host/paging.h"
+#include "rejoin/node/space_names.h"
+
 namespace rejoin::node {
 namespace {
 

@@ -1,4 +1,5 @@
 // Commands that close, drop, delete and repair a space.
+#include "rejoin/node/space_names.h"
 #include "server/commands/command.h"
 
 namespace rejoin::node {

@@ -3,8 +3,8 @@
 #include <charconv>
 #include <set>
 
+#include "host/paging.h"
 #include "rejoin/crdt/limits.h"
-#include "rejoin/crdt/paging.h"
 #include "rejoin/crdt/types/map_walk.h"
 #include "server/commands/command.h"
 #include "server/threads/adapters.h"

@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 
 namespace rejoin::node {
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/time_now.h"
+#include "rejoin/crdt/id.h"
 
 namespace rejoin::node {
 namespace {

@@ -3,7 +3,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 #include "server/operations/results.h"
 
 namespace rejoin::node {

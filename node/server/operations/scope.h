@@ -1,7 +1,8 @@
 // How the operations of `apply` are declared, and what they work on.
 #pragma once
 
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 #include "server/operations/results.h"
 #include "server/reads/reading.h"
 #include "server/requests/fields.h"

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "base/fill_state.h"
+#include "rejoin/api/options.h"
 #include "rejoin/node/node_handle.h"
-#include "rejoin/node/options.h"
 #include "server/access/credentials.h"
 #include "server/access/tokens.h"
 #include "server/attachments/uploads.h"

@@ -1,8 +1,8 @@
 #include "server/state/watch.h"
 
+#include "host/paging.h"
 #include "rejoin/crdt/excerpt.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/crdt/paging.h"
 #include "server/requests/fields.h"
 #include "server/requests/reply.h"
 

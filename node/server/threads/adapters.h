@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "rejoin/node/space_names.h"
 #include "server/threads/thread.h"
 
 namespace rejoin::node::threads {

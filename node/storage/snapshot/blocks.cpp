@@ -5,7 +5,7 @@
 
 #include "base/packing.h"
 #include "rejoin/crdt/codec.h"
-#include "rejoin/node/storage.h"
+#include "store/storage.h"
 
 namespace rejoin::node::sqlite {
 namespace {

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "rejoin/node/storage.h"
 #include "storage/format.h"
+#include "store/storage.h"
 
 namespace rejoin::node::sqlite {
 

@@ -3,8 +3,8 @@
 
 #include <cstdint>
 
-#include "rejoin/node/sqlite_storage.h"
 #include "storage/sqlite/connection.h"
+#include "storage/sqlite_storage.h"
 
 namespace rejoin::node::sqlite {
 

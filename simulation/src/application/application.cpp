@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "application/node_process.h"
-#include "rejoin/crdt/hosting.h"
+#include "host/hosting.h"
 #include "world/world.h"
 
 namespace rejoin::simulation {

@@ -6,8 +6,8 @@
 #include "application/reads.h"
 #include "application/server_connection.h"
 #include "engine/runtime.h"
+#include "host/hosting.h"
 #include "rejoin/crdt/agent/budget.h"
-#include "rejoin/crdt/hosting.h"
 #include "rejoin/node/access_token.h"
 #include "server/server.h"
 

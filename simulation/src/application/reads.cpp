@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "host/paging.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/crdt/paging.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/node/plain_text.h"
 

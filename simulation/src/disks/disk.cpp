@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/core.h"
 #include "disks/sqlite_disk.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::simulation {
 

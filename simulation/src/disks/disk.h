@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "rejoin/node/storage.h"
 #include "rejoin/simulation/random.h"
 #include "rejoin/simulation/scenario.h"
+#include "store/storage.h"
 
 namespace rejoin::simulation {
 

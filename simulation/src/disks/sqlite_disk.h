@@ -5,7 +5,7 @@
 
 #include "disks/disk.h"
 #include "disks/sqlite_vfs.h"
-#include "rejoin/node/sqlite_storage.h"
+#include "storage/sqlite_storage.h"
 
 namespace rejoin::simulation {
 

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "check/oracle.h"
+#include "core/core.h"
 #include "disks/disk.h"
-#include "rejoin/node/core.h"
 #include "rejoin/simulation/explore.h"
 
 namespace rejoin::simulation {

@@ -5,10 +5,10 @@
 
 #include "check/key_space.h"
 #include "rejoin/simulation/explore.h"
-#include "rejoin/transport/message.h"
 #include "scenario/knobs.h"
 #include "scenario/shipped.h"
 #include "scenario/toml_reader.h"
+#include "wire/message.h"
 
 namespace rejoin::simulation {
 

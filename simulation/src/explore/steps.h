@@ -4,7 +4,8 @@
 #include <vector>
 
 #include "check/oracle.h"
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 #include "rejoin/simulation/explore.h"
 
 namespace rejoin::simulation {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "fleet/layout.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 #include "world/host.h"
 
 namespace rejoin::simulation {

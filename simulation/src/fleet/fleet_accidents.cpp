@@ -3,7 +3,8 @@
 #include <utility>
 
 #include "fleet/fleet.h"
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 #include "world/world.h"
 
 namespace rejoin::simulation {

@@ -1,6 +1,7 @@
 // A bounded counter in each space, whose rights no restore may let a node spend twice.
 #include "fleet/fleet.h"
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 #include "world/world.h"
 
 namespace rejoin::simulation {

@@ -3,7 +3,8 @@
 #include <iterator>
 #include <utility>
 
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 
 namespace rejoin::simulation {
 

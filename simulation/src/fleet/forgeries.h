@@ -4,7 +4,7 @@
 #include <string>
 
 #include "rejoin/simulation/random.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 #include "world/host.h"
 
 namespace rejoin::simulation {

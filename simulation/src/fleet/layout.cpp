@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "rejoin/node/core.h"
+#include "core/core.h"
 
 namespace rejoin::simulation {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "rejoin/node/options.h"
+#include "rejoin/api/options.h"
 #include "rejoin/simulation/cluster.h"
 #include "rejoin/simulation/scenario.h"
 

@@ -9,7 +9,7 @@
 
 #include "fleet/layout.h"
 #include "rejoin/simulation/random.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 #include "world/host.h"
 
 namespace rejoin::simulation {

@@ -5,9 +5,10 @@
 #include <utility>
 
 #include "history/erasing/erasures.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/held_writes.h"
-#include "rejoin/crdt/transaction.h"
 
 namespace rejoin::simulation {
 

@@ -5,10 +5,10 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "core/core.h"
+#include "host/paging.h"
 #include "rejoin/crdt/history.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/crdt/paging.h"
-#include "rejoin/node/core.h"
 #include "report/printable.h"
 
 namespace rejoin::simulation {

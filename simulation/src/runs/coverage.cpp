@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "rejoin/transport/message.h"
 #include "runs/counter_names.h"
+#include "wire/message.h"
 
 namespace rejoin::simulation {
 

@@ -6,12 +6,12 @@
 #include "network/topology.h"
 #include "rejoin/node/text_file.h"
 #include "rejoin/simulation/link_trace.h"
-#include "rejoin/transport/message.h"
 #include "scenario/deployment_checks.h"
 #include "scenario/knobs.h"
 #include "scenario/places.h"
 #include "scenario/read_configs.h"
 #include "scenario/read_fleet.h"
+#include "wire/message.h"
 
 namespace rejoin::simulation {
 

@@ -4,7 +4,7 @@
 #include <functional>
 #include <vector>
 
-#include "rejoin/node/startup.h"
+#include "config/startup.h"
 #include "runs/amounts.h"
 #include "scenario/toml_reader.h"
 

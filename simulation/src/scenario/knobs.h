@@ -1,7 +1,7 @@
 // Protocol options drawn from the seed.
 #pragma once
 
-#include "rejoin/node/core.h"
+#include "core/core.h"
 #include "rejoin/simulation/random.h"
 #include "rejoin/simulation/scenario.h"
 

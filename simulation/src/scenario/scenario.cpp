@@ -9,7 +9,6 @@
 #include "rejoin/node/text_file.h"
 #include "rejoin/simulation/coverage.h"
 #include "rejoin/simulation/link_trace.h"
-#include "rejoin/transport/message.h"
 #include "scenario/checks.h"
 #include "scenario/knobs.h"
 #include "scenario/read_deployment.h"
@@ -18,6 +17,7 @@
 #include "scenario/read_recorded.h"
 #include "scenario/shipped.h"
 #include "scenario/toml_reader.h"
+#include "wire/message.h"
 
 namespace rejoin::simulation {
 

@@ -14,7 +14,7 @@
 #include "check/history_checker.h"
 #include "check/key_space.h"
 #include "check/oracle.h"
-#include "rejoin/node/rights.h"
+#include "core/rights.h"
 #include "rejoin/simulation/workload.h"
 #include "workload/random_writes.h"
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <variant>
 
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 #include "world/world.h"
 
 namespace rejoin::simulation {

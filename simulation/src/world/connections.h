@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "core/core.h"
 #include "network/network.h"
-#include "rejoin/node/core.h"
-#include "rejoin/transport/routes.h"
+#include "wire/routes.h"
 
 namespace rejoin::simulation {
 

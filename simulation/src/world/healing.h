@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "core/core.h"
 #include "rejoin/crdt/clock.h"
-#include "rejoin/node/core.h"
 #include "rejoin/simulation/scenario.h"
 #include "rejoin/simulation/workload.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "rejoin/crdt/hosting.h"
-#include "rejoin/node/startup.h"
+#include "config/startup.h"
+#include "host/hosting.h"
 #include "runs/counter_names.h"
 #include "scenario/knobs.h"
 

@@ -13,13 +13,13 @@
 #include <vector>
 
 #include "check/write_times.h"
+#include "core/core.h"
+#include "core/rights.h"
 #include "disks/disk.h"
 #include "network/luck.h"
 #include "network/network.h"
 #include "network/priority_schedule.h"
 #include "rejoin/crdt/expiry.h"
-#include "rejoin/node/core.h"
-#include "rejoin/node/rights.h"
 #include "rejoin/simulation/random.h"
 #include "rejoin/simulation/workload.h"
 #include "world/event_queue.h"

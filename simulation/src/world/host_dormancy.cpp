@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "rejoin/node/lease.h"
+#include "core/lease.h"
 #include "world/host.h"
 
 namespace rejoin::simulation {

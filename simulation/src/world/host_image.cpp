@@ -3,7 +3,8 @@
 #include <memory>
 #include <utility>
 
-#include "rejoin/node/startup.h"
+#include "config/startup.h"
+#include "storage/badge_file.h"
 #include "world/host.h"
 #include "world/streams.h"
 

@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "rejoin/node/lease.h"
+#include "core/lease.h"
 #include "world/host.h"
 
 namespace rejoin::simulation {

@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "rejoin/node/core.h"
+#include "core/core.h"
 
 namespace rejoin::simulation {
 

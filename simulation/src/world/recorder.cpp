@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
-#include "rejoin/transport/message.h"
 #include "report/cell_text.h"
 #include "report/printable.h"
+#include "wire/message.h"
 
 namespace rejoin::simulation {
 

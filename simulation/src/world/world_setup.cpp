@@ -4,10 +4,10 @@
 
 #include "application/application.h"
 #include "attachments/attachment_clients.h"
+#include "config/startup.h"
 #include "fleet/fleet.h"
 #include "network/topology.h"
 #include "rejoin/node/node.h"
-#include "rejoin/node/startup.h"
 #include "rejoin/transport/zmq_transport.h"
 #include "scenario/knobs.h"
 #include "workload/agents_workload.h"

@@ -1,6 +1,6 @@
+#include <rejoin/api/transaction.h>
 #include <rejoin/crdt/document.h>
 #include <rejoin/crdt/json.h>
-#include <rejoin/crdt/transaction.h>
 
 #include <iostream>
 #include <nlohmann/json.hpp>

@@ -3,8 +3,9 @@
 
 #include <functional>
 
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 #include "rejoin/crdt/event.h"
-#include "rejoin/crdt/transaction.h"
 
 namespace rejoin {
 

@@ -11,7 +11,8 @@
 #include <vector>
 
 #include "rejoin/api/expiry.h"
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 
 namespace rejoin {
 

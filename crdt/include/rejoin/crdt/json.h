@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
 
 namespace rejoin {
 

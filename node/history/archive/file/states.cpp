@@ -8,9 +8,9 @@
 
 #include "base/packing.h"
 #include "history/archive/file/chunk.h"
+#include "host/hosting.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/hash.h"
-#include "rejoin/crdt/hosting.h"
 
 namespace rejoin::node::history {
 namespace {

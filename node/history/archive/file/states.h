@@ -19,8 +19,8 @@
 #include "rejoin/crdt/hybrid_time.h"
 #include "rejoin/crdt/path.h"
 #include "rejoin/crdt/redact.h"
-#include "rejoin/node/storage.h"
 #include "storage/sqlite/connection.h"
+#include "store/storage.h"
 
 namespace rejoin::node::history {
 

@@ -10,9 +10,10 @@
 #include <string_view>
 #include <vector>
 
+#include "rejoin/crdt/id.h"
 #include "rejoin/crdt/result.h"
 #include "rejoin/node/encryption_options.h"
-#include "rejoin/node/sqlite_storage.h"
+#include "rejoin/node/store_file.h"
 
 namespace rejoin::node {
 

@@ -2,6 +2,6 @@
 #pragma once
 
 #include "rejoin/api/node.h"
+#include "rejoin/api/options.h"
 #include "rejoin/node/node_handle.h"
-#include "rejoin/node/options.h"
 #include "rejoin/node/space_history.h"

@@ -5,9 +5,12 @@
 #include <vector>
 
 #include "rejoin/api/node_handle.h"
+#include "rejoin/crdt/held_writes.h"
 #include "rejoin/node/affinity.h"
+#include "rejoin/node/core_counters.h"
+#include "rejoin/node/member_status.h"
 #include "rejoin/node/space.h"
-#include "rejoin/node/sqlite_storage.h"
+#include "rejoin/node/store_file.h"
 #include "rejoin/transport/transport.h"
 
 namespace rejoin::node {

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
+#include "rejoin/api/options.h"
 #include "rejoin/node/backup.h"
-#include "rejoin/node/options.h"
 
 namespace rejoin::node {
 

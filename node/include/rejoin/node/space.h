@@ -2,10 +2,10 @@
 #pragma once
 
 #include "rejoin/api/space.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/revert.h"
-#include "rejoin/crdt/transaction.h"
-#include "rejoin/node/core.h"
+#include "rejoin/node/committed.h"
 #include "rejoin/node/history.h"
 
 namespace rejoin::node {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "rejoin/crdt/hosting.h"
-#include "rejoin/crdt/paging.h"
+#include "host/hosting.h"
+#include "host/paging.h"
 
 namespace rejoin::node {
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "rejoin/crdt/paging.h"
+#include "host/paging.h"
 
 namespace rejoin::node {
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "rejoin/crdt/hosting.h"
+#include "host/hosting.h"
 #include "replica/suspension.h"
 
 namespace rejoin::node {

@@ -1,12 +1,12 @@
-#include "rejoin/node/lease.h"
+#include "core/lease.h"
 
 #include <cstdlib>
 #include <utility>
 
 #include "catalog/deferred_checkpoint.h"
 #include "catalog/lease_terms.h"
+#include "host/hosting.h"
 #include "rejoin/crdt/expiry.h"
-#include "rejoin/crdt/hosting.h"
 #include "replica/commits.h"
 
 namespace rejoin::node {

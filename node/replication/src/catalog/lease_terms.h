@@ -5,8 +5,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "core/lease.h"
 #include "rejoin/crdt/clock_doubt.h"
-#include "rejoin/node/lease.h"
 #include "time/trusted_time.h"
 
 namespace rejoin::node {

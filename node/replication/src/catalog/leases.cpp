@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "catalog/deferred_checkpoint.h"
+#include "host/paging.h"
 #include "rejoin/crdt/clock_doubt.h"
-#include "rejoin/crdt/paging.h"
 #include "replica/expiry.h"
 #include "replica/persistence.h"
 

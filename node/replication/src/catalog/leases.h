@@ -1,4 +1,4 @@
-// Lends documents to the application's threads (rejoin/node/lease.h), and takes them back.
+// Lends documents to the application's threads (core/lease.h), and takes them back.
 //
 // To the rest of the core, a lent space is as it was when it was lent. The commits of its lease
 // happen when Replica::document() takes it back. That waits for a thread that is using it, so

@@ -1,7 +1,7 @@
 #include "catalog/loads.h"
 
-#include "rejoin/crdt/hosting.h"
-#include "rejoin/crdt/paging.h"
+#include "host/hosting.h"
+#include "host/paging.h"
 #include "replica/machine.h"
 
 namespace rejoin::node {

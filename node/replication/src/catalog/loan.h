@@ -7,8 +7,8 @@
 #include <optional>
 #include <vector>
 
+#include "core/lease.h"
 #include "peers/peer.h"
-#include "rejoin/node/lease.h"
 #include "replica/step.h"
 
 namespace rejoin::node {

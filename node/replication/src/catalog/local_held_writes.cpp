@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "rejoin/crdt/repair.h"
+#include "host/repair.h"
 
 namespace rejoin::node {
 

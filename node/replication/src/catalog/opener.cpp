@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "rejoin/crdt/hosting.h"
-#include "rejoin/crdt/paging.h"
+#include "host/hosting.h"
+#include "host/paging.h"
 #include "rejoin/crdt/types/map.h"
 #include "rejoin/crdt/types/register.h"
 #include "replica/currency.h"

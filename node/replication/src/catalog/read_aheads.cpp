@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "rejoin/crdt/paging.h"
+#include "host/paging.h"
 #include "replica/machine.h"
 
 namespace rejoin::node {

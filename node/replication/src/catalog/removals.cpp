@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "host/paging.h"
 #include "members/member_space.h"
-#include "rejoin/crdt/paging.h"
 #include "rejoin/node/history.h"
 #include "replica/copies.h"
 

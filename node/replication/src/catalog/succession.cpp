@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "host/hosting.h"
 #include "members/member_space.h"
-#include "rejoin/crdt/hosting.h"
 #include "replica/writer.h"
 
 namespace rejoin::node {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "cluster/device_status.h"
-#include "rejoin/crdt/hosting.h"
+#include "host/hosting.h"
 #include "rejoin/node/time_text.h"
 
 namespace rejoin::node {

@@ -12,9 +12,9 @@
 #include "common/random.h"
 #include "common/rate_limiter.h"
 #include "common/room.h"
+#include "core/core.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/hybrid_time.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node {
 

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "core/core.h"
 #include "rejoin/crdt/codec.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node {
 

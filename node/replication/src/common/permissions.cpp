@@ -5,9 +5,9 @@
 
 #include "common/bounded_millis.h"
 #include "common/hub_directory.h"
+#include "core/core.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/value.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "rejoin/crdt/hosting.h"
-#include "rejoin/node/core.h"
+#include "core/core.h"
+#include "host/hosting.h"
 
 namespace rejoin::node {
 

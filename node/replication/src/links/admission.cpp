@@ -5,8 +5,8 @@
 #include <variant>
 #include <vector>
 
-#include "rejoin/crdt/hosting.h"
-#include "rejoin/crdt/paging.h"
+#include "host/hosting.h"
+#include "host/paging.h"
 
 namespace rejoin::node {
 

@@ -11,7 +11,7 @@
 
 #include "common/context.h"
 #include "log/position.h"
-#include "rejoin/node/storage.h"
+#include "store/storage.h"
 
 namespace rejoin::node {
 

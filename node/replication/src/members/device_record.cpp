@@ -10,7 +10,7 @@
 #include "common/field_codec.h"
 #include "rejoin/crdt/types/flag.h"
 #include "rejoin/crdt/types/register.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::node::device_record {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "rejoin/crdt/codec.h"
 #include "rejoin/node/devices.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::node {
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "core/core.h"
 #include "members/device_record.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "common/micros.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::node {
 

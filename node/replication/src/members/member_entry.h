@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/bounded_millis.h"
-#include "rejoin/node/core.h"
+#include "core/core.h"
 
 namespace rejoin::node {
 

@@ -9,9 +9,9 @@
 #include <string_view>
 
 #include "common/context.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/hash.h"
-#include "rejoin/crdt/transaction.h"
 #include "rejoin/crdt/types/flag.h"
 #include "rejoin/crdt/types/map.h"
 #include "rejoin/crdt/types/register.h"

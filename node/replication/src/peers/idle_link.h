@@ -2,7 +2,7 @@
 #pragma once
 
 #include "common/micros.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::node {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "rejoin/transport/routes.h"
+#include "wire/routes.h"
 
 namespace rejoin::node {
 

@@ -13,8 +13,8 @@
 
 #include "log/batch_queue.h"
 #include "peers/peer_table.h"
-#include "rejoin/transport/shared_encoding.h"
 #include "sending/outbox.h"
+#include "wire/shared_encoding.h"
 
 namespace rejoin::node {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "rejoin/crdt/hash.h"
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::node {
 

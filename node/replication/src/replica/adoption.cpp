@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "rejoin/crdt/copy_merge.h"
+#include "host/copy_merge.h"
 #include "replica/copies.h"
 #include "replica/currency.h"
 #include "replica/merge.h"

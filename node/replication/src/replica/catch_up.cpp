@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
-#include "rejoin/crdt/hosting.h"
-#include "rejoin/crdt/paging.h"
+#include "host/hosting.h"
+#include "host/paging.h"
 #include "replica/copies.h"
 #include "replica/plan.h"
 #include "replica/push.h"

@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "rejoin/crdt/hosting.h"
-#include "rejoin/crdt/paging.h"
+#include "host/hosting.h"
+#include "host/paging.h"
 #include "replica/reports.h"
 #include "replica/retired_ids.h"
 #include "replica/rounds.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "rejoin/crdt/hosting.h"
+#include "host/hosting.h"
 #include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/value.h"
 #include "replica/currency.h"

@@ -4,9 +4,9 @@
 #include <optional>
 #include <utility>
 
+#include "host/hosting.h"
+#include "host/paging.h"
 #include "rejoin/crdt/codec.h"
-#include "rejoin/crdt/hosting.h"
-#include "rejoin/crdt/paging.h"
 #include "replica/staleness.h"
 #include "replica/transfers.h"
 

@@ -4,8 +4,8 @@
 #include <set>
 #include <utility>
 
-#include "rejoin/crdt/hosting.h"
-#include "rejoin/crdt/paging.h"
+#include "host/hosting.h"
+#include "host/paging.h"
 #include "rejoin/crdt/types/bounded_counter.h"
 #include "rejoin/crdt/types/map.h"
 

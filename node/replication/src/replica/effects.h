@@ -7,10 +7,10 @@
 #include <variant>
 #include <vector>
 
+#include "host/repair.h"
 #include "log/batch_queue.h"
 #include "members/device_index.h"
 #include "peers/peer.h"
-#include "rejoin/crdt/repair.h"
 
 namespace rejoin::node {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "host/paging.h"
 #include "rejoin/crdt/clock_doubt.h"
-#include "rejoin/crdt/paging.h"
 #include "replica/commits.h"
 #include "replica/expiry.h"
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "host/paging.h"
 #include "rejoin/crdt/held_writes.h"
-#include "rejoin/crdt/paging.h"
 
 namespace rejoin::node::held_count {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "rejoin/crdt/hosting.h"
+#include "host/hosting.h"
 #include "replica/adoption.h"
 #include "replica/catch_up.h"
 #include "replica/collection.h"

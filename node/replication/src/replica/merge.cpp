@@ -5,9 +5,9 @@
 #include <memory>
 #include <utility>
 
-#include "rejoin/crdt/hosting.h"
-#include "rejoin/crdt/paging.h"
-#include "rejoin/crdt/rebase.h"
+#include "host/hosting.h"
+#include "host/paging.h"
+#include "host/rebase.h"
 #include "replica/commits.h"
 #include "replica/copies.h"
 #include "replica/currency.h"

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <string>
 
-#include "rejoin/crdt/rebase.h"
+#include "host/rebase.h"
 #include "replica/step.h"
 
 namespace rejoin::node::merge {

@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "rejoin/crdt/hosting.h"
-#include "rejoin/crdt/paging.h"
+#include "host/hosting.h"
+#include "host/paging.h"
 #include "replica/push.h"
 #include "replica/schedule.h"
 

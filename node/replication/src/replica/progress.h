@@ -20,11 +20,11 @@
 #include <utility>
 
 #include "log/position.h"
-#include "rejoin/transport/message.h"
 #include "replica/delivery.h"
 #include "replica/kept_clock.h"
 #include "replica/sketch_exchange.h"
 #include "sending/chunks.h"
+#include "wire/message.h"
 
 namespace rejoin::node {
 

@@ -20,12 +20,12 @@
 #include <utility>
 #include <vector>
 
+#include "host/copy_merge.h"
+#include "host/copy_verifier.h"
+#include "host/repair.h"
 #include "peers/peer.h"
-#include "rejoin/crdt/copy_merge.h"
-#include "rejoin/crdt/copy_verifier.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/expiry.h"
-#include "rejoin/crdt/repair.h"
 #include "replica/progress.h"
 #include "replica/recent_events.h"
 #include "replica/stable_clock.h"

@@ -3,7 +3,7 @@
 //
 // For each space, a leaf records when it last agreed with a hub, by that hub's clock. Hubs wait for
 // it for their patience. After half of that, it exchanges no writes of the space with a more
-// current node until it has rebased its replica on that node's (rejoin/crdt/rebase.h).
+// current node until it has rebased its replica on that node's (host/rebase.h).
 #pragma once
 
 #include <cstdint>

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/field_codec.h"
-#include "rejoin/crdt/hosting.h"
+#include "host/hosting.h"
 #include "replica/expiry.h"
 #include "replica/machine.h"
 #include "replica/peer_reports.h"

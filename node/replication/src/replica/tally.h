@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::node {
 

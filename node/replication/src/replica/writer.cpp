@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "rejoin/crdt/hosting.h"
+#include "host/hosting.h"
 #include "rejoin/crdt/name_mark.h"
 #include "replica/schedule.h"
 

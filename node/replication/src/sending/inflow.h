@@ -8,8 +8,8 @@
 #include <set>
 #include <string>
 
-#include "rejoin/transport/message.h"
 #include "sending/chunks.h"
+#include "wire/message.h"
 
 namespace rejoin::node {
 

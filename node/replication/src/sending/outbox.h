@@ -6,8 +6,8 @@
 #include <optional>
 #include <vector>
 
+#include "core/core.h"
 #include "log/position.h"
-#include "rejoin/node/core.h"
 #include "sending/outflow.h"
 
 namespace rejoin::node {

@@ -12,7 +12,7 @@
 #include <utility>
 #include <variant>
 
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::node {
 

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
+#include "core/core.h"
 #include "rejoin/crdt/clock_doubt.h"
-#include "rejoin/node/core.h"
 
 namespace rejoin::node {
 

@@ -8,11 +8,13 @@
 #include <utility>
 #include <vector>
 
+#include "rejoin/api/space_options.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/clock.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
-#include "rejoin/node/core.h"
-#include "rejoin/node/rights.h"
+#include "rejoin/node/affinity.h"
+#include "rejoin/node/committed.h"
+#include "rejoin/node/core_counters.h"
 #include "rejoin/simulation/promise.h"
 #include "rejoin/simulation/property.h"
 #include "rejoin/simulation/random.h"

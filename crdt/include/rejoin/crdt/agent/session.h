@@ -2,4 +2,5 @@
 #pragma once
 
 #include "rejoin/api/session.h"
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"

@@ -9,7 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "rejoin/crdt/transaction.h"
+#include "rejoin/api/transaction.h"
+#include "rejoin/crdt/document.h"
 
 namespace rejoin {
 

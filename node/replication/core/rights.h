@@ -15,14 +15,12 @@
 #include <string>
 #include <vector>
 
+#include "core/core.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/transaction.h"
-#include "rejoin/node/core.h"
+#include "rejoin/node/counter_path.h"
 
 namespace rejoin::node {
-
-// `wrong_type` unless the path is that of a bounded counter below maps.
-Status check_counter_path(const Path& counter);
 
 // Transfers rights to who asks for them, as far as there are more than this node keeps. What is
 // given is one event a counter, and where nothing can be given nothing is written. It asks nobody

@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "rejoin/crdt/paging.h"
-#include "rejoin/crdt/rebase.h"
+#include "host/paging.h"
+#include "host/rebase.h"
 
 namespace rejoin {
 

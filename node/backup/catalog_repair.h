@@ -4,10 +4,11 @@
 #include <memory>
 #include <string>
 
-#include "rejoin/node/core.h"
-#include "rejoin/node/sqlite_storage.h"
+#include "storage/sqlite_storage.h"
 
-namespace rejoin::node::s3 {
+namespace rejoin::node {
+
+class Core;
 
 // The catalog must not describe a changed space as dormant. A core wakes each one, so the next
 // start loads these and no others. The core never ticks, and nothing that it writes to a space's
@@ -21,12 +22,13 @@ class CatalogRepair {
   // Call it before the first write to a space, which may be new.
   Status mark_awake(const std::string& space);
   Status finish();
+  ~CatalogRepair();
 
  private:
   explicit CatalogRepair(SqliteStorage& storage);
 
   SqliteStorage& storage_;
-  Core core_;
+  std::unique_ptr<Core> core_;
 };
 
-}  // namespace rejoin::node::s3
+}  // namespace rejoin::node

@@ -9,12 +9,12 @@
 #include <string_view>
 #include <vector>
 
+#include "host/paging.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/event.h"
 #include "rejoin/crdt/hash.h"
 #include "rejoin/crdt/hybrid_time.h"
 #include "rejoin/crdt/id.h"
-#include "rejoin/crdt/paging.h"
 #include "rejoin/crdt/result.h"
 #include "rejoin/node/history_policy.h"
 

@@ -7,7 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "rejoin/node/storage.h"
+#include "rejoin/node/store_file.h"
+#include "store/storage.h"
 
 namespace rejoin::node {
 
@@ -43,12 +44,6 @@ struct SqliteOptions {
   bool loads_on_demand = false;
   // Encrypts the files of a simulated disk. For a real directory, call unlock_directory() instead.
   std::shared_ptr<const Cipher> cipher = {};
-};
-
-// One of a store's files, as it is at some moment.
-struct StoreFile {
-  std::string name;  // in the store's directory
-  std::uint64_t bytes = 0;
 };
 
 // One database, which takes commits in large batches, and files to which the commits since go:

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "host/paging.h"
 #include "rejoin/crdt/held_writes.h"
-#include "rejoin/crdt/paging.h"
 #include "rejoin/crdt/redact.h"
 
 namespace rejoin {

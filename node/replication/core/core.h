@@ -21,45 +21,27 @@
 
 #include "rejoin/api/space_options.h"
 #include "rejoin/api/space_status.h"
+#include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/held_writes.h"
-#include "rejoin/crdt/transaction.h"
 #include "rejoin/node/affinity.h"
 #include "rejoin/node/clock_record.h"
+#include "rejoin/node/committed.h"
+#include "rejoin/node/core_counters.h"
 #include "rejoin/node/devices.h"
 #include "rejoin/node/history_policy.h"
-#include "rejoin/node/storage.h"
-#include "rejoin/transport/message.h"
+#include "rejoin/node/member_status.h"
+#include "rejoin/node/now.h"
+#include "rejoin/node/space_names.h"
+#include "store/storage.h"
+#include "wire/message.h"
 
 namespace rejoin::node {
-
-// A point in time as the core sees it: a clock that never goes back, and the wall clock, which may
-// be wrong and may jump.
-struct Now {
-  std::chrono::microseconds monotonic{0};
-  std::uint64_t wall_millis = 0;
-};
-
-// A wall clock that shows less, a day in 2001, has not been set since the machine started.
-inline constexpr std::uint64_t set_clock_millis_min = 1'000'000'000'000;
 
 // Least and greatest budget of a link: enough for chunks that are not all envelope, and a terabyte.
 inline constexpr std::uint64_t link_bytes_per_second_min = 8192;
 inline constexpr std::uint64_t link_bytes_per_second_max = std::uint64_t{1} << 40;
 
-// The space in which a cluster keeps who its members are: a map by node name. A node enters itself
-// when it starts, and anybody may take one out. Whoever hosts a core opens it with the others.
-inline constexpr char members_space[] = "rejoin.members";
-// A map in members_space, with a max_register for each name that was ever removed by hand. Each
-// removal and each admission adds 1, so the name is refused while its value is odd.
-inline constexpr char removed_members_map[] = "removed";
-// The hubs' records of their devices (DeviceRecord). A core that has device rules opens it.
-inline constexpr char devices_space[] = "rejoin.devices";
-// What a node remembers about its hubs, held writes and overspent counters. It is never replicated.
-inline constexpr char local_space[] = "rejoin.local";
-inline bool is_system_space(std::string_view name) {
-  return name == members_space || name == devices_space || name == local_space;
-}
 // Up to so many members everybody talks with everybody.
 inline constexpr std::size_t mesh_members_max = 8;
 
@@ -111,8 +93,6 @@ struct Badge {
 
   friend bool operator==(const Badge&, const Badge&) = default;
 };
-
-bool matches(std::string_view pattern, std::string_view name);
 
 struct CoreOptions {
   std::string name;  // of this node
@@ -236,7 +216,7 @@ struct Send {
   std::string to;
   std::string bytes;
   const char* kind;  // kind_name of the body, for counters and traces
-  // Which of the processes named `to` it is for (rejoin/transport/routes.h); 0: any.
+  // Which of the processes named `to` it is for (wire/routes.h); 0: any.
   std::uint64_t process = 0;
 };
 
@@ -271,44 +251,6 @@ struct Notice {
   std::string peer;   // where it concerns one
   std::string detail;
   std::vector<Path> paths;
-};
-
-// How many times each thing happened; names are stable and appear in `rejoin status`.
-struct CoreCounters {
-  std::uint64_t events_committed = 0;
-  std::uint64_t events_applied = 0;  // from others
-  std::uint64_t events_duplicate = 0;
-  std::uint64_t events_waiting_dropped = 0;
-  std::uint64_t events_relayed = 0;
-  std::uint64_t deltas_sent = 0;
-  std::uint64_t deltas_joined = 0;
-  std::uint64_t comparisons = 0;  // begun, of states with peers that cannot be told what they lack
-  std::uint64_t transfers_abandoned = 0;  // of either direction
-  std::uint64_t event_catchups_sent = 0;
-  std::uint64_t certificate_checks = 0;
-  std::uint64_t divergences = 0;
-  std::uint64_t messages_malformed = 0;
-  std::uint64_t messages_rejected = 0;
-  std::uint64_t messages_stale = 0;      // of an earlier incarnation of their sender
-  std::uint64_t messages_kept_back = 0;  // dropped because too many wait for the disk
-  std::uint64_t storage_failures = 0;
-  std::uint64_t touches_pruned = 0;
-  std::uint64_t elements_forgotten = 0;  // of lists, logs and texts
-  std::uint64_t ids_retired = 0;         // replica ids that were left out of the clock
-  std::uint64_t replica_ids_replaced = 0;
-  std::uint64_t times_ahead = 0;  // remote times that were not adopted
-  std::uint64_t load_failures = 0;
-  std::uint64_t copies_adopted = 0;
-  std::uint64_t copies_resumed = 0;
-  std::uint64_t loads_awaited = 0;
-  std::uint64_t spaces_removed = 0;
-  std::uint64_t messages_denied = 0;  // beyond a device's permissions or limits
-  std::uint64_t leaves_given_up = 0;
-  std::uint64_t rebases = 0;
-  std::uint64_t writes_held = 0;
-  std::uint64_t spaces_suspended = 0;  // that became dormant
-  std::uint64_t spaces_woken = 0;
-  std::uint64_t repairs = 0;
 };
 
 // How a member is to be reached, for the transport.
@@ -367,29 +309,12 @@ struct ClockFlaw {
   bool is_certain = false;  // more than half of them agree on another time
 };
 
-struct MemberStatus {
-  std::string name;
-  std::string endpoint;
-  std::string region;  // empty: it says none
-  bool leaf = false;
-  bool neighbour = false;
-  transport::Life life = transport::Life::alive;
-  // False, and `life` says nothing, of one that is no peer where there is no overlay.
-  bool is_watched = true;
-};
-
 // How far a node that is stopping has handed its writes to its peers (Core::hand_over).
 struct StopProgress {
   std::vector<std::string> spaces = {};  // those with writes that no peer is known to have
   std::vector<std::string> peers = {};   // reachable ones that may still take or confirm writes
   bool awaits_members = false;  // this node may leave, and a member that stays may yet connect
   bool has_dormant = false;     // no peer is known to have all writes of the dormant spaces
-};
-
-// A commit, as the caller gets it back. Empty transactions give no event.
-struct Committed {
-  EventPtr event;  // null when nothing was written
-  Clock clock;     // of the space right after: the causal token of this commit
 };
 
 // Disk reads that the core needs. The host makes them on any thread, and then calls Core::loaded().
@@ -455,7 +380,7 @@ struct Outputs {
   std::vector<std::string> woken = {};
 };
 
-class Lease;  // rejoin/node/lease.h
+class Lease;  // core/lease.h
 class SpaceLock;
 
 class Core {
@@ -542,7 +467,7 @@ class Core {
   // The first `count` names of open spaces that are greater than `after`, in byte order.
   Result<std::vector<std::string>> space_names(const std::string& after, std::size_t count) const;
 
-  // ---- Lending spaces to other threads (rejoin/node/lease.h) ----
+  // ---- Lending spaces to other threads (core/lease.h) ----
   // Any function that needs the document of a lent space takes its lock, also a const one. The core
   // then records the lease's commits, so it may have new outputs.
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "rejoin/node/core.h"
+#include "core/core.h"
 
 namespace rejoin::node {
 
@@ -22,9 +22,6 @@ inline constexpr std::size_t awake_space_bytes = std::size_t{128} << 10;
 
 // Shrinks the protocol's buffers to fit NodeOptions::memory_max. 0 changes nothing.
 void fit_to_memory(std::size_t memory_max, CoreOptions& core);
-
-// Generates the parts of a node identity that were not found on disk.
-Badge complete_badge(Badge stored, bool has_store, const std::function<std::uint64_t()>& random);
 
 // Opens the member list. Call it after all other spaces are open. If the store has data but no
 // member list, the configured peers and members and the `known_peers` become the members.

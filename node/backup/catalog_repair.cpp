@@ -1,11 +1,12 @@
-#include "s3/catalog_repair.h"
+#include "backup/catalog_repair.h"
 
 #include <random>
 #include <utility>
 
 #include "base/time_now.h"
+#include "core/core.h"
 
-namespace rejoin::node::s3 {
+namespace rejoin::node {
 namespace {
 
 CoreOptions offline_options() {
@@ -19,27 +20,29 @@ CoreOptions offline_options() {
 }  // namespace
 
 CatalogRepair::CatalogRepair(SqliteStorage& storage)
-    : storage_(storage), core_(offline_options(), time_now()) {}
+    : storage_(storage), core_(std::make_unique<Core>(offline_options(), time_now())) {}
+
+CatalogRepair::~CatalogRepair() = default;
 
 Result<std::unique_ptr<CatalogRepair>> CatalogRepair::open(SqliteStorage& storage,
                                                            std::shared_ptr<CellCache> cache) {
   std::unique_ptr<CatalogRepair> repair(new CatalogRepair(storage));
-  repair->core_.use_paging({storage.cell_store(), std::move(cache)});
+  repair->core_->use_paging({storage.cell_store(), std::move(cache)});
   // The node itself deals with the doubt that a restored store is in.
-  REJOIN_TRY(repair->core_.open_catalog(false, time_now()));
+  REJOIN_TRY(repair->core_->open_catalog(false, time_now()));
   return repair;
 }
 
 Status CatalogRepair::mark_awake(const std::string& space) {
-  REJOIN_TRY(core_.open_space(space, SpaceOptions{true}, time_now()));
-  core_.checkpoint(space, false);  // so that there is a batch
+  REJOIN_TRY(core_->open_space(space, SpaceOptions{true}, time_now()));
+  core_->checkpoint(space, false);  // so that there is a batch
   return {};
 }
 
 // A row can imply that its space needs a new replica id, so the ids are stored, too.
 Status CatalogRepair::finish() {
-  core_.sync_now();
-  const std::shared_ptr<const PersistBatch> batch = core_.take_batch();
+  core_->sync_now();
+  const std::shared_ptr<const PersistBatch> batch = core_->take_batch();
   if (!batch) return {};
   PersistBatch kept;
   kept.spaces = batch->spaces;
@@ -49,4 +52,4 @@ Status CatalogRepair::finish() {
   return storage_.write(kept);
 }
 
-}  // namespace rejoin::node::s3
+}  // namespace rejoin::node

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "rejoin/transport/message.h"
+#include "wire/message.h"
 
 namespace rejoin::transport {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "rejoin/node/storage.h"
+#include "store/storage.h"
 
 namespace rejoin::node {
 
@@ -40,7 +40,7 @@ struct Inspection {
 // as it is. `not_found`: there is no store. `busy`: a process has it open. `corrupt` names file and
 // row; `unsupported_version` both versions. O(store).
 Result<Inspection> inspect(const std::string& directory);
-// The same in bounded memory. The documents of a large store are paged (rejoin/crdt/paging.h), and
+// The same in bounded memory. The documents of a large store are paged (host/paging.h), and
 // it stays locked as long as the result exists.
 Result<Inspection> inspect_paged(const std::string& directory);
 // The same for any number of spaces. It passes the application's spaces to `visit` one at a time,
