@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "rejoin/crdt/document.h"
+#include "rejoin/crdt/load_error.h"
 
 namespace rejoin {
 
@@ -41,19 +42,6 @@ class CellSource {
   virtual Status scan_cached(std::string_view /*from*/, const Visitor& /*visit*/) {
     return not_cached();
   }
-};
-
-// Thrown by views and other reads of a paged document when cells cannot be loaded: `io`, `corrupt`,
-// or `limit_exceeded` (CellCache::load_bytes_max). The document is unchanged.
-class LoadError : public std::runtime_error {
- public:
-  explicit LoadError(Error error)
-      : std::runtime_error(error.to_string()), error_(std::make_shared<Error>(std::move(error))) {}
-
-  const Error& error() const { return *error_; }
-
- private:
-  std::shared_ptr<const Error> error_;
 };
 
 // Runs `work`, and returns its LoadError if it throws one.

@@ -125,7 +125,7 @@ class Space {
   // this space's writes. Once the state exceeds the cache, reads take turns and load cells from
   // disk. A call to the same node from `look` aborts with a message, and an exception is passed on.
   //
-  // Throws LoadError (host/paging.h), a std::runtime_error, if the space was removed or
+  // Throws LoadError (rejoin/crdt/load_error.h), a std::runtime_error, if the space was removed or
   // stored data cannot be loaded. try_read() returns that error instead.
   void read(const std::function<void(const Document&)>& look) const;
   // The same for a callback that takes a `const Snapshot&` or returns a value, which read()

@@ -4,6 +4,7 @@
 #include "rejoin/api/space.h"
 #include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
+#include "rejoin/crdt/load_error.h"
 #include "rejoin/crdt/revert.h"
 #include "rejoin/node/committed.h"
 #include "rejoin/node/history.h"

@@ -10,7 +10,7 @@ namespace rejoin {
 
 class Store;
 
-// The ViewScope (host/hosting.h) that is open on this thread, or 0.
+// The ViewScope (crdt/host/hosting.h) that is open on this thread, or 0.
 extern thread_local constinit std::uint64_t current_view_scope;
 
 // A view's pointer to its document's state. If the view was made in a ViewScope, using the pointer
