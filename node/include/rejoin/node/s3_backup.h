@@ -68,7 +68,7 @@ struct RestoreRequest {
   std::string node = {};
   std::string cluster = {};                     // if set, backups of other clusters are refused
   std::optional<std::uint64_t> at_millis = {};  // a point in time; otherwise the newest backup
-  EncryptionConfig encryption = {};  // of the restored store
+  EncryptionConfig encryption = {};             // of the restored store
 };
 
 struct RestoredFromS3 {
