@@ -52,7 +52,8 @@ Status Lineage::check_may_upload(const Folder& folder, const FolderListing& list
 }
 
 std::string Lineage::next_store(const FolderListing& listing) const {
-  const BackupId* newest = last ? newest_of_store(listing, last->store) : nullptr;
+  if (!last) return BackupId::generate_store();
+  const BackupId* newest = newest_of_store(listing, last->store);
   return newest != nullptr && *newest <= *last ? last->store : BackupId::generate_store();
 }
 

@@ -224,8 +224,12 @@ void Links::start_round(const Peer& peer) {
     link.next_round = never;
     return;
   }
-  if (peer.is(Standing::candidate))
-    link.next_round = now() + interval / 5;  // it may still be connecting
+  // At first, it may still be connecting. Later, a new connection starts a round through doubt().
+  constexpr int eager_intervals = 4;
+  if (peer.is(Standing::candidate) &&
+      now() - peer.overlay.candidate_since < eager_intervals * interval) {
+    link.next_round = now() + interval / 5;
+  }
   uses_.hellos.challenge(peer);
 }
 
