@@ -145,8 +145,9 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
 
   using Spaces = std::map<std::string, std::shared_ptr<Space>, std::less<>>;
   Spaces spaces_;
-  std::atomic<bool> has_all_names_ = false;  // in format 5, which has no index of names
-  std::size_t sweep_at_ = 0;                 // entries
+  // Until the store has a catalog, all of its spaces are awake, and no commit waits for a lookup.
+  std::atomic<bool> has_all_names_ = false;
+  std::size_t sweep_at_ = 0;  // entries
   // By id: the part of a space's log that is in the database and not in its overlay, if any.
   std::map<std::int64_t, std::size_t> log_sizes_;
   Spaces unnumbered_;  // the spaces without rows, by their names in the snapshot that is under way

@@ -64,12 +64,14 @@ class CellReader::CommitIndexer : public BatchVisitor {
   void moved(std::string_view from, std::string_view to) override {
     std::shared_ptr<Space> space = vacate(from);
     space->exists = true;
+    note_catalog(to);
     discard(*std::exchange(changed(to), std::move(space)));
   }
 
   void replica(std::string_view name, const ReplicaId& replica, HybridTime last_time) override {
     Space& space = *changed(name);
     space.exists = true;
+    note_catalog(name);
     space.overlay.put_replica(start_.commit, replica, last_time);
   }
 
@@ -105,6 +107,10 @@ class CellReader::CommitIndexer : public BatchVisitor {
     }
     reader_.mark_changed(*space, start_.commit);
     return space;
+  }
+
+  void note_catalog(std::string_view name) {
+    if (name == catalog_space) reader_.has_all_names_ = false;
   }
 
   // Leaves a tombstone, which hides the row until a snapshot has removed or renamed it.
@@ -148,7 +154,11 @@ Result<std::int64_t> CellReader::read_snapshot(ReaderConnection& database) {
   auto sizes = (*rows)->log_sizes(*root);
   if (!sizes) return std::move(sizes).error();
   log_sizes_ = *std::move(sizes);
-  has_all_names_ = !(*rows)->has_indexes();
+  has_all_names_ = true;
+  if ((*rows)->has_indexes()) {
+    REJOIN_TRY_ASSIGN(const auto catalog, (*rows)->space_named(catalog_space));
+    has_all_names_ = !catalog;
+  }
   const auto add = [&](const SpaceRow& row) {
     Space& space = *space_named(row.name);
     space.id = row.id;
@@ -377,7 +387,6 @@ Status CellReader::number_new_spaces() {
   const std::lock_guard lock(mutex_);
   for (const SpaceRow& row : added) unnumbered_.at(row.name)->id = row.id;
   unnumbered_.clear();
-  has_all_names_ = has_all_names_ && !rows->has_indexes();
   return {};
 }
 

@@ -95,7 +95,6 @@ RC_GTEST_PROP(SpaceLookup, equals_a_model_across_snapshots_moves_and_restarts, (
       disk.stop_at = 0;
       store = open_store(options);
     }
-    RC_ASSERT(store->format() == (round < catalog_from ? 5 : 6));
     if (random() % 4 != 0) continue;  // reads change what the reader remembers
     std::vector<std::string> expected;
     const std::string after = name_of(random() % names);

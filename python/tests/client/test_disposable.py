@@ -159,7 +159,7 @@ def test_it_leaves_only_after_it_has_seen_the_peer_add_it():
                 raise rejoin.NotFound("no such member")
         hub = {"name": "hub", "neighbour": True, "life": "alive"}
         members = {"all_members": [hub], "current": answers_until_current <= 0}
-        return {"name": "worker", "spaces": [], "token": "", **members}
+        return {"name": "worker", "spaces": [], "next": None, "token": "", **members}
 
     Handover(call, {"hub"}, timeout=60).run()
     assert removals[0] <= 0

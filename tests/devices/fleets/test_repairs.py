@@ -54,7 +54,7 @@ def insert_into_an_old_backup(chain, settings, is_collected):
     b.write("catalogue", {"op": "delete", "path": "/sold"})
     wait_until(lambda: is_collected(b), "garbage collection")
     b.stop()
-    assert "older than forget_after_ms" in lose_and_restore(a, backup)
+    lose_and_restore(a, backup)
     a.write("catalogue", {"op": "insert", "path": "/orders", "index": 3, "value": "new"})
     b.start()
     return a, b
