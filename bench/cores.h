@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "core/core.h"
+#include "disks/disk.h"
 
 namespace rejoin::bench {
 
@@ -21,16 +22,25 @@ class Cores {
  public:
   using Micros = std::chrono::microseconds;
 
-  // A process begins under this name, in place of the one that was there.
-  node::Core& start(node::CoreOptions options) {
+  // A process begins under this name on an empty disk, in place of the one that was there. Without
+  // a disk, batches are discarded, so that they take no memory.
+  node::Core& start(node::CoreOptions options, bool has_disk = true) {
     const std::string name = options.name;
     const auto [found, is_new] = index_.try_emplace(name, cores_.size());
     if (is_new) {
       names_.push_back(name);
+      disks_.emplace_back();
       cores_.emplace_back();
       deadlines_.emplace_back();
     }
-    return *(cores_[found->second] = std::make_unique<node::Core>(std::move(options), now()));
+    auto& core = cores_[found->second] = std::make_unique<node::Core>(std::move(options), now());
+    if (!has_disk) return *core;
+    auto& disk = disks_[found->second] =
+        simulation::make_disk(simulation::DiskStore::model, {}, [] { return simulation::Random(0); });
+    const auto cache = std::make_shared<CellCache>();
+    disk->load_paged(cache).value();
+    core->use_store({disk->cell_store(), cache});
+    return *core;
   }
   void stop(const std::string& name) { cores_[index_.at(name)].reset(); }
 
@@ -80,7 +90,9 @@ class Cores {
 
   void drain(std::size_t from) {
     node::Core& core = *cores_[from];
-    while (const auto batch = core.take_batch()) core.persisted(batch->ticket, {}, now());
+    while (const auto batch = core.take_batch()) {
+      core.persisted(batch->ticket, disks_[from] ? disks_[from]->write(*batch) : Status(), now());
+    }
     node::Outputs outputs = core.take();
     deadlines_[from] = outputs.deadline;
     for (node::Send& send : outputs.sends) {
@@ -113,6 +125,7 @@ class Cores {
   }
 
   std::vector<std::string> names_;
+  std::vector<std::unique_ptr<simulation::Disk>> disks_;
   std::vector<std::unique_ptr<node::Core>> cores_;
   std::vector<Micros> deadlines_;
   std::map<std::string, std::size_t, std::less<>> index_;

@@ -95,7 +95,7 @@ Memory measure(std::size_t members) {
     for (std::size_t other = 0; other < real; ++other) {
       if (other != i) options.peers.push_back(name_of(other));
     }
-    node::Core& core = cores.start(std::move(options));
+    node::Core& core = cores.start(std::move(options), false);
     for (const Document* document : {&list, &work}) {
       node::StoredSpace stored;
       stored.name = document == &list ? node::members_space : space;

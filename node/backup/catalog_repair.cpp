@@ -27,7 +27,7 @@ CatalogRepair::~CatalogRepair() = default;
 Result<std::unique_ptr<CatalogRepair>> CatalogRepair::open(SqliteStorage& storage,
                                                            std::shared_ptr<CellCache> cache) {
   std::unique_ptr<CatalogRepair> repair(new CatalogRepair(storage));
-  repair->core_->use_paging({storage.cell_store(), std::move(cache)});
+  repair->core_->use_store({storage.cell_store(), std::move(cache)});
   // The node itself deals with the doubt that a restored store is in.
   REJOIN_TRY(repair->core_->open_catalog(false, time_now()));
   return repair;

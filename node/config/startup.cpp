@@ -36,7 +36,6 @@ CoreOptions core_options(const NodeOptions& options) {
   core.clock_doubt = options.clock_doubt;
   core.link_bytes_per_second = options.link_bytes_per_second;
   core.carried = options.carried;
-  core.takes_rebases = true;
   core.devices = options.devices;
   for (const DeviceRule& rule : options.devices) {
     for (std::string& pattern : writable_patterns(rule)) {

@@ -237,8 +237,7 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
     REJOIN_TRY(histories_.resume(space));
     return note_stored_erasures(space);
   };
-  if (store->cell_store())
-    core->use_paging({std::make_shared<PreparedStore>(store->cell_store(), prepare), cache});
+  core->use_store({std::make_shared<PreparedStore>(store->cell_store(), prepare), cache});
   // Loading a user's space can write to local_space.
   std::ranges::stable_partition(stored, is_system_space, &StoredSpace::name);
   for (StoredSpace& space : stored) {

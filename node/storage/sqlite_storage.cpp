@@ -60,7 +60,12 @@ Result<std::vector<StoredSpace>> SqliteStorage::load_paged(
   }
   sqlite::PagedLoader loader;
   if (auto status = store.load_lazily(loader); !status.ok()) return std::move(status).error();
-  if (!store.cell_reader()) return load();
+  if (!store.cell_reader()) {
+    REJOIN_TRY(store.take_maintenance_error());  // of the migration
+    return make_error(ErrorCode::unsupported_version,
+                      "the store has an earlier format; start its node once to migrate it",
+                      store.path());
+  }
   make_opener();
   const auto on_indexed = [&](std::size_t cells) {
     store.report_migration(SqliteOptions::MigrationStep::indexing, cells);
@@ -68,11 +73,7 @@ Result<std::vector<StoredSpace>> SqliteStorage::load_paged(
   auto spaces = loader.open(
       {store.cell_reader(), cache, on_indexed},
       [&](const PersistBatch& batch) { return store.write(batch); }, store.is_small());
-  if (!spaces.ok()) {
-    // Without room for the index, the store is still usable if it fits into memory.
-    if (spaces.error().code == ErrorCode::disk_full) return load();
-    return sqlite::in_file(std::move(spaces).error(), store.path());
-  }
+  if (!spaces.ok()) return sqlite::in_file(std::move(spaces).error(), store.path());
   for (StoredSpace& space : *spaces) space.last_writes_uncertain = store.uncertain();
   return spaces;
 }

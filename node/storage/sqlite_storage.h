@@ -61,11 +61,10 @@ class SqliteStorage : public Storage {
   // O(store). Anything else is `corrupt`: each row, the structure around it, and what it adds up to
   // are verified.
   Result<std::vector<StoredSpace>> load() override;
-  // Replaces load() for a core that pages its spaces. Only a small store, or one that may be an
+  // Replaces load() for a core. Only a small store, or one that may be an
   // inconsistent copy, is verified in full; otherwise damage fails the reads that meet it.
   Result<std::vector<StoredSpace>> load_paged(const std::shared_ptr<CellCache>& cache);
-  // After load_paged(); any thread may use it. Null if the store could not be migrated, in which
-  // case the spaces were loaded whole.
+  // After load_paged(); any thread may use it.
   std::shared_ptr<CellStore> cell_store() const;
   // Beyond what Storage says: `invalid_argument` for a space that no SpaceRecord ever named.
   Status write(const PersistBatch& batch) override;

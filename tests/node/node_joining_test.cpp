@@ -76,12 +76,14 @@ TEST_F(NodeJoining, a_store_that_knows_no_members_takes_its_peers_for_them) {
   {
     CoreOptions earlier;
     earlier.name = "a";
+    const auto store = must(SqliteStorage::open({.directory = options.directory}));
+    const auto cache = std::make_shared<CellCache>();
+    must(store->load_paged(cache));
     Core core(earlier, {});
+    core.use_store({store->cell_store(), cache});
     must(core.open_space("s", {}, {}));
     must(core.transact("s", "", "", [](Transaction& t) { return t.root().reg("k").set(1); }, {}));
-    SqliteOptions files;
-    files.directory = options.directory;
-    must(must(SqliteStorage::open(files))->write(*core.take_batch()));
+    must(store->write(*core.take_batch()));
   }
   EXPECT_EQ(must(Node::open(options)).all_members().size(), 2u);
   options.directory = directory.file("new");

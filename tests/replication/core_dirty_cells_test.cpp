@@ -25,7 +25,7 @@ class CoreDirtyCells : public ::testing::Test {
     options.name = "a";
     options.persist_queue_bytes_max = queue_bytes_max;
     core = std::make_unique<Core>(options, now);
-    core->use_paging({std::make_shared<EmptyStore>(), std::make_shared<CellCache>()});
+    core->use_store({std::make_shared<EmptyStore>(), std::make_shared<CellCache>()});
     ASSERT_TRUE(core->open_space("s", SpaceOptions{true}, now).ok());
     while (const auto batch = core->take().batch) core->persisted(batch->ticket, {}, now);
   }

@@ -87,7 +87,6 @@ TEST_F(CoreManySpaces, a_device_does_not_wait_a_round_for_each_slot) {
   diverge(100, 20, [&](CoreOptions& options) {
     options.overlay.emplace().leaf = options.name == "b";
     options.badge = Badge{.store = w.dice.next(), .cluster = 1};
-    options.takes_rebases = true;
     if (options.name == "a") options.devices = {{.names = "b", .read = {"t*"}}};
   });
   EXPECT_TRUE(converges_within(seconds(5)));

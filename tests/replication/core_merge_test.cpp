@@ -6,7 +6,6 @@
 #include <string_view>
 
 #include "fleet_cluster.h"
-#include "written_cells.h"
 
 namespace rejoin::node::worlds::core_merge_test {
 
@@ -21,10 +20,7 @@ class CoreMerge : public FleetCluster {
         if (name == "hub") options.devices = {{"shop", {}, {"s"}, space_bytes_max}};
       };
       add(name, name == "hub" ? std::vector<std::string>{} : std::vector<std::string>{"hub"},
-          adjust, {});
-      open_paged_space(w, name);
-      ASSERT_TRUE(w.core(name).open_space(members_space, {true}, w.now_of(name)).ok());
-      w.drain(name);
+          adjust);
     }
     ASSERT_TRUE(insert("hub", 0, "ac"));
     ASSERT_TRUE(w.converge());
@@ -49,9 +45,7 @@ class CoreMerge : public FleetCluster {
   // Makes the node's disk hang from the batch on in which it duplicates its cells.
   bool hangs_in_merge(const std::string& name) {
     World::Machine& machine = w.machine(name);
-    machine.on_write = [&machine, write = machine.on_write,
-                        has_hung = false](const PersistBatch& batch) mutable {
-      write(batch);
+    machine.on_write = [&machine, has_hung = false](const PersistBatch& batch) mutable {
       const auto is_duplicate = [](const CellsRecord& record) { return record.space == "\1\1s"; };
       if (!has_hung) machine.disk_hangs = has_hung = std::ranges::any_of(batch.cells, is_duplicate);
     };
@@ -104,8 +98,7 @@ TEST_F(CoreMerge, a_device_is_current_after_a_copy_that_took_longer_than_its_pat
   start();
   write_apart(patience, 3000);
   World::Machine& shop = w.machine("shop");
-  shop.on_write = [&shop, write = shop.on_write](const PersistBatch& batch) {
-    write(batch);
+  shop.on_write = [&shop](const PersistBatch& batch) {
     const auto is_page = [](const CellsRecord& record) { return record.space == "\1s"; };
     shop.disk_hangs = std::ranges::any_of(batch.cells, is_page);
   };

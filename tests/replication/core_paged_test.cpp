@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "core_world.h"
-#include "written_cells.h"
 
 namespace rejoin::node::worlds::core_paged_test {
 
@@ -21,8 +20,7 @@ class CorePaged : public ::testing::Test {
       options.checkpoint_log_bytes = 1000;
       options.part_bytes = page_bytes;
     };
-    w.add(name, {peer}, adjust, {});
-    open_paged_space(w, name);
+    w.add(name, {peer}, adjust);
   }
 
   World w{1};
@@ -47,8 +45,7 @@ TEST_F(CorePaged, a_copy_includes_the_ids_that_were_retired_after_the_last_check
     options.forget_after = seconds(5);
     options.copy_from_bytes = 1;
   };
-  w.add("a", {"b"}, adjust, {});
-  open_paged_space(w, "a");
+  w.add("a", {"b"}, adjust);
   w.add("b", {"a"}, adjust);
   fill(w, "b", 100);
   ASSERT_TRUE(w.converge());
@@ -63,8 +60,7 @@ TEST_F(CorePaged, a_copy_includes_the_ids_that_were_retired_after_the_last_check
   ASSERT_TRUE(w.run_until([&] { return w.document("a").retired().get(former) != 0; }));
   w.run_for(seconds(1));
 
-  w.add("c", {"a"}, adjust, {});
-  open_paged_space(w, "c");
+  w.add("c", {"a"}, adjust);
   ASSERT_TRUE(w.run_until([&] { return w.core("c").counters().copies_adopted > 0; }));
   EXPECT_EQ(w.document("c").retired(), w.document("a").retired());
 }
@@ -94,11 +90,9 @@ TEST_F(CorePaged, a_copy_waits_for_a_sender_that_disconnected_while_the_last_pag
     options.copy_from_bytes = 1;
     options.checkpoint_log_bytes = 1000;
   };
-  w.add("a", {}, adjust, {});
-  open_paged_space(w, "a");
+  w.add("a", {}, adjust);
   fill(w, "a", 100);
-  w.add("b", {"a"}, adjust, {});
-  open_paged_space(w, "b");
+  w.add("b", {"a"}, adjust);
   bool is_copying = false;
   w.tap = [&](const std::string& from, const Send& send) {
     is_copying |= from == "b" && std::string_view(send.kind) == "copy";
@@ -139,8 +133,7 @@ TEST_F(CorePaged, stored_garbage_is_collected_after_a_member_without_the_space_h
     options.overlay.emplace();
     options.forget_after = seconds(options.name == "a" ? 20 : 1);  // so that it finishes last
   };
-  w.add("a", {}, adjust, {});
-  open_paged_space(w, "a");
+  w.add("a", {}, adjust);
   ASSERT_TRUE(w.core("a").open_space(members_space, {true}, w.now_of("a")).ok());
   w.add("b", {"a"}, adjust, {{members_space, true}, {"s", true}});
   w.run_for(seconds(30));
@@ -176,8 +169,7 @@ TEST_F(CorePaged, stored_garbage_of_a_retired_id_stays_queued_until_writes_are_s
     w.run_for(seconds(1));
     ASSERT_TRUE(has_evicted(w.document("a")));
   };
-  w.add("a", {"b"}, adjust, {});
-  open_paged_space(w, "a");
+  w.add("a", {"b"}, adjust);
   w.add("b", {"a"}, adjust);
   w.write("b", [](Transaction& t) { return t.root().text("t").insert(0, "abcdef"); });
   w.write("b", [](Transaction& t) { return t.root().text("t").remove(1, 4); });

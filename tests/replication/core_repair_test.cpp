@@ -9,7 +9,6 @@
 #include "fleet_cluster.h"
 #include "host/repair.h"
 #include "rejoin/crdt/limits.h"
-#include "written_cells.h"
 
 namespace rejoin::node::worlds::core_repair_test {
 
@@ -32,17 +31,13 @@ Values values_of(const std::vector<HeldWrite>& writes, Reason reason) {
 
 class CoreRepair : public FleetCluster {
  protected:
-  void add_node(const std::string& name, const std::vector<std::string>& peers, bool is_paged,
+  void add_node(const std::string& name, const std::vector<std::string>& peers, bool is_durable,
                 const Adjust& adjust) {
     const auto set_up = [&](CoreOptions& options) {
       options.part_bytes = options.checkpoint_log_bytes = 4000;
       adjust(options);
     };
-    if (!is_paged) return add(name, peers, set_up);
-    add(name, peers, set_up, {});
-    open_paged_space(w, name);
-    ASSERT_TRUE(w.core(name).open_space(members_space, {true}, w.now_of(name)).ok());
-    w.drain(name);
+    add(name, peers, set_up, {{"s", is_durable}, {members_space, true}});
   }
   static void as_hub(CoreOptions& options) {
     options.devices = {{.names = "shop", .write = {"s"}}, {.names = "reader", .read = {"s"}}};
@@ -135,7 +130,7 @@ Write set_registers(const std::string& prefix, std::size_t count, const Value& v
   };
 }
 
-// The parameter: whether both nodes page the space.
+// The parameter: whether the space is durable.
 class CoreLargeRepair : public CoreRepair, public ::testing::WithParamInterface<bool> {
  protected:
   void SetUp() override {
@@ -186,10 +181,9 @@ TEST_P(CoreLargeRepair, an_entry_that_cannot_be_held_stays_until_it_is_removed) 
   EXPECT_TRUE(become_equal()) << w.describe();
 }
 
-// The world cannot restart a paged space.
 class CoreRepairAfterRestore : public CoreRepairOfTwo {};
 INSTANTIATE_TEST_SUITE_P(, CoreRepairAfterRestore,
-                         ::testing::Combine(::testing::Values(false), ::testing::Bool()));
+                         ::testing::Combine(::testing::Values(true), ::testing::Bool()));
 
 TEST_P(CoreRepairAfterRestore, a_device_ends_with_the_state_of_its_hub) {
   start("reader", as_leaf);
@@ -248,10 +242,10 @@ TEST_F(CoreRepair, two_members_converge_after_several_batches) {
 }
 
 TEST_F(CoreRepair, a_read_only_device_does_not_hold_what_the_space_holds) {
-  add_node("hub", {}, false, as_hub);
-  add_node("other", {"hub"}, false, as_hub);
+  add_node("hub", {}, true, as_hub);
+  add_node("other", {"hub"}, true, as_hub);
   w.cut("reader", "other");
-  add_node("reader", {"hub"}, false, as_leaf);
+  add_node("reader", {"hub"}, true, as_leaf);
   w.run_for(seconds(5));
   // The device has the value of "hub", which yields if its hash is the lesser one.
   std::string key;
@@ -307,10 +301,10 @@ class CoreLostWrites : public CoreRepair {
  protected:
   // Only the first hub and the device get the writes.
   void write_apart(const std::function<void()>& write) {
-    add_node("hub", {}, false, as_hub);
-    add_node("other", {"hub"}, false, as_hub);
+    add_node("hub", {}, true, as_hub);
+    add_node("other", {"hub"}, true, as_hub);
     w.cut("reader", "other");
-    add_node("reader", {"hub", "other"}, false, as_leaf);
+    add_node("reader", {"hub", "other"}, true, as_leaf);
     w.put("hub", "tea", 1);
     ASSERT_TRUE(w.converge());
     w.run_for(seconds(5));

@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "fleet_cluster.h"
-#include "written_cells.h"
 
 namespace rejoin::node::worlds::core_return_test {
 
@@ -175,9 +174,7 @@ TEST_F(CoreReturn, a_rebase_completes_although_the_clock_of_the_hub_goes_back_me
 
 TEST_F(CoreReturn, a_failed_read_does_not_cost_a_rebase_another_transfer) {
   add_hub("hub");
-  add("shop", {"hub"}, [](CoreOptions& options) { options.overlay->leaf = true; }, {});
-  const auto cells = open_paged_space(w, "shop");
-  ASSERT_TRUE(w.core("shop").open_space(members_space, {true}, w.now_of("shop")).ok());
+  add("shop", {"hub"}, [](CoreOptions& options) { options.overlay->leaf = true; });
   insert("hub", 0, "ac");
   ASSERT_TRUE(w.converge());
   w.run_for(seconds(5));
@@ -189,7 +186,7 @@ TEST_F(CoreReturn, a_failed_read_does_not_cost_a_rebase_another_transfer) {
 
   ASSERT_TRUE(heal_until_the_hub_sends_its_state());
   const std::uint64_t transfers = w.core("hub").counters().deltas_sent;
-  cells->fail_next_read("s");
+  w.machine("shop").cells->fail_next_read("s");
   ASSERT_TRUE(has_rebased());
   EXPECT_EQ(w.core("shop").counters().load_failures, 1U);
   EXPECT_EQ(w.core("hub").counters().deltas_sent, transfers);

@@ -20,6 +20,7 @@
 #include "store/storage.h"
 #include "wire/message.h"
 #include "wire/routes.h"
+#include "written_cells.h"
 
 namespace rejoin::node::worlds {
 
@@ -51,7 +52,9 @@ class FakeDisk {
     while (count-- > 0 && !batches_.empty()) batches_.pop_back();
   }
   const std::vector<std::shared_ptr<const PersistBatch>>& batches() const { return batches_; }
-  std::vector<StoredSpace> load() const;
+  std::shared_ptr<WrittenCells> cells() const;
+  std::vector<StoredSpace> load(const PagedStorage& paged) const;
+  std::vector<StoredSpace> load() const { return load({cells(), std::make_shared<CellCache>()}); }
 
  private:
   std::vector<std::shared_ptr<const PersistBatch>> batches_;
@@ -76,6 +79,7 @@ class World {
     SpaceList spaces;
     std::unique_ptr<Core> core;  // null while crashed
     FakeDisk disk;
+    std::shared_ptr<WrittenCells> cells;  // those on the disk, for the running core
     std::function<void(const PersistBatch&)> on_write;
     std::uint64_t starts = 0;
     std::int64_t clock_skew_millis = 0;
@@ -175,6 +179,7 @@ class World {
     std::string bytes;
   };
   void step(microseconds limit);
+  void begin_writing(Machine& machine, std::shared_ptr<const PersistBatch> batch);
   void check_released(const std::string& name, const Send& send);
   void note_state(const std::string& name);
 
@@ -219,18 +224,26 @@ inline void fill(World& w, const std::string& name, int keys, const std::string&
 
 // ---- Implementation ----
 
-inline std::vector<StoredSpace> FakeDisk::load() const {
+inline std::shared_ptr<WrittenCells> FakeDisk::cells() const {
+  auto cells = std::make_shared<WrittenCells>();
+  for (const auto& batch : batches_) cells->write(*batch);
+  return cells;
+}
+
+inline std::vector<StoredSpace> FakeDisk::load(const PagedStorage& paged) const {
   struct Kept {
     ReplicaId replica;
     HybridTime last_time;
     std::string header;
-    std::map<std::string, std::string> cells;
     std::optional<StateHash> hash;
     std::vector<LogRecord> log;
   };
   std::map<std::string, Kept> spaces;
   for (const auto& batch : batches_) {
     for (const std::string& dropped : batch->dropped) spaces.erase(dropped);
+    for (const MoveRecord& move : batch->moved) {
+      spaces[move.to] = std::move(spaces.extract(move.from).mapped());
+    }
     for (const SpaceRecord& record : batch->spaces) {
       Kept& kept = spaces[record.space];
       kept.replica = record.replica;
@@ -243,13 +256,6 @@ inline std::vector<StoredSpace> FakeDisk::load() const {
       kept.last_time = record.last_time;
       kept.hash = record.hash;
       kept.log.clear();
-      for (const Document::StoredCell& cell : record.dirty_cells) {
-        if (cell.bytes.empty()) {
-          kept.cells.erase(cell.key);
-        } else {
-          kept.cells[cell.key] = cell.bytes;
-        }
-      }
     }
   }
   std::vector<StoredSpace> loaded;
@@ -257,10 +263,10 @@ inline std::vector<StoredSpace> FakeDisk::load() const {
     if (!status.ok()) ADD_FAILURE() << status.error().to_string();
   };
   for (auto& [name, kept] : spaces) {
+    if (is_auxiliary_name(name)) continue;
     SpaceLoader loader(name, kept.replica, kept.last_time);
-    if (!kept.header.empty()) must(loader.header(kept.header));
-    for (const auto& [key, bytes] : kept.cells) must(loader.cell(key, bytes));
     if (kept.hash) loader.expect_hash(*kept.hash);
+    must(loader.open_paged(kept.header, paged, SpaceLoader::refuse_to_index, true));
     for (LogRecord& record : kept.log) must(loader.record(record.kind, record.bytes));
     Result<StoredSpace> space = loader.finish();
     if (!space.ok()) {
@@ -321,7 +327,10 @@ inline void World::start(const std::string& name) {
   options.random_seed[1] = ++machine.starts;
   machine.core = std::make_unique<Core>(options, now_of(name));
   machine.durable.clear();
-  for (StoredSpace& stored : machine.disk.load()) {
+  machine.cells = machine.disk.cells();
+  const PagedStorage paged{machine.cells, std::make_shared<CellCache>()};
+  machine.core->use_store(paged);
+  for (StoredSpace& stored : machine.disk.load(paged)) {
     machine.durable[stored.name] = stored.document.clock_with_retired();
     const Status opened = machine.core->open_space(std::move(stored), now_of(name));
     ASSERT_TRUE(opened.ok()) << opened.error().to_string();
@@ -443,8 +452,16 @@ inline void World::drain(const std::string& name) {
     machine.notices.push_back(std::move(notice));
   }
   machine.dials.insert(machine.dials.end(), outputs.dials.begin(), outputs.dials.end());
-  if (!outputs.batch) return;
-  machine.writing = std::move(outputs.batch);
+  if (outputs.batch) begin_writing(machine, std::move(outputs.batch));
+  for (Load& load : outputs.loads) {
+    load.prefetch.read();
+    machine.core->loaded(std::move(load), now_of(name));
+  }
+  if (!outputs.loads.empty()) drain(name);
+}
+
+inline void World::begin_writing(Machine& machine, std::shared_ptr<const PersistBatch> batch) {
+  machine.writing = std::move(batch);
   machine.writing_clocks.clear();
   for (const std::string& space : machine.core->spaces()) {
     machine.writing_clocks[space] = machine.core->document(space).clock_with_retired();
@@ -517,6 +534,7 @@ inline void World::step(microseconds limit) {
                                 now_of(name));
       } else {
         machine.disk.write(batch);
+        machine.cells->write(*batch);
         if (machine.on_write) machine.on_write(*batch);
         machine.durable = machine.writing_clocks;
         machine.core->persisted(batch->ticket, {}, now_of(name));

@@ -33,7 +33,6 @@ class WrongClock : public ::testing::Test {
     const auto set_up = [&](CoreOptions& options) {
       options.overlay.emplace().leaf = !is_hub;
       options.badge = Badge{.store = w.dice.next(), .cluster = 1};
-      options.takes_rebases = true;
       options.member_away_after = minutes(1);
       options.clock_doubt = doubt_period;
       if (is_hub) options.devices = {{.names = "shop*", .write = {"s"}}};

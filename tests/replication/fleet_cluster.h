@@ -29,7 +29,6 @@ class FleetCluster : public ::testing::Test {
     const auto set_up = [&](CoreOptions& options) {
       options.overlay.emplace();
       options.badge = Badge{.store = w.dice.next(), .cluster = 1};
-      options.takes_rebases = true;
       options.member_away_after = options.forget_after = patience;
       options.recent_bytes_max = 256;  // and that missed writes travel in chunks
       adjust(options);

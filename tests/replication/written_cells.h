@@ -1,7 +1,5 @@
-// A store for the paged spaces of a machine in a World.
+// A store for the spaces of a machine in a World.
 #pragma once
-
-#include <gtest/gtest.h>
 
 #include <map>
 #include <memory>
@@ -10,7 +8,7 @@
 #include <utility>
 
 #include "../crdt/paged_site.h"
-#include "core_world.h"
+#include "store/storage.h"
 
 namespace rejoin::node::worlds {
 
@@ -45,15 +43,5 @@ class WrittenCells : public CellStore {
 
   std::map<std::string, std::shared_ptr<Source>> sources_;
 };
-
-// Opens the space "s" on a machine that has opened no space yet.
-inline std::shared_ptr<WrittenCells> open_paged_space(World& w, const std::string& name) {
-  auto cells = std::make_shared<WrittenCells>();
-  w.machine(name).on_write = [cells](const PersistBatch& batch) { cells->write(batch); };
-  w.core(name).use_paging({cells, std::make_shared<CellCache>()});
-  EXPECT_TRUE(w.core(name).open_space("s", {true}, w.now_of(name)).ok());
-  w.drain(name);
-  return cells;
-}
 
 }  // namespace rejoin::node::worlds

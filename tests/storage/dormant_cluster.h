@@ -62,7 +62,7 @@ class DormantCluster : public ::testing::Test {
     std::vector<StoredSpace> stored = machine.disk.load_paged(cache).value();
     machine.core = std::make_unique<Core>(machine.options, now(name));
     Core& started = *machine.core;
-    started.use_paging({machine.disk.cell_store(), cache});
+    started.use_store({machine.disk.cell_store(), cache});
     for (StoredSpace& space : stored) ASSERT_TRUE(started.open_space(std::move(space), now(name)));
     ASSERT_TRUE(started.open_catalog(std::exchange(machine.is_in_doubt, false), now(name)));
     ASSERT_TRUE(open_member_list(started, true, {}, now(name)));

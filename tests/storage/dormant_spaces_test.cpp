@@ -327,7 +327,6 @@ TEST_F(DormantSpaces, a_new_device_gets_the_dormant_spaces_that_its_rule_matches
   configure({"hub", "shop"});
   for (auto& [name, machine] : machines) {
     machine.options.overlay.emplace().leaf = name == "shop";
-    machine.options.takes_rebases = true;
     machine.options.members = {};
     machine.options.peers =
         name == "shop" ? std::vector<std::string>{"hub"} : std::vector<std::string>{};

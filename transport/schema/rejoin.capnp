@@ -69,8 +69,8 @@ struct Introduction {
 }
 
 struct Terms {
-  rebases @0 :Bool;           # of a leaf: it accepts grants, and rebases after a long absence
-  patience @1 :UInt64;        # of a hub: for how many ms it waits for such a leaf
+  leaf @0 :Bool;              # it accepts grants, and rebases after a long absence
+  patience @1 :UInt64;        # of a hub: for how many ms it waits for a leaf
   grant @2 :Data;             # of a hub: what the receiver, a device, may do
   contact @3 :Text;           # of a leaf: how the devices at its site reach it
   report @4 :Data;            # of a device, to a hub: its problems and completed erasures

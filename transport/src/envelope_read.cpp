@@ -43,7 +43,7 @@ Result<Body> read(wire::Introduction::Reader in) {
                            .copied = in.getCopied(),
                            .clock = in.getClock(),
                            .name_in_use = in.getNameInUse(),
-                           .terms = {terms.getRebases(), terms.getPatience(),
+                           .terms = {terms.getLeaf(), terms.getPatience(),
                                      string_of(terms.getGrant()), string_of(terms.getContact()),
                                      string_of(terms.getReport())}},
       .takes_copies = in.getTakesCopies()});

@@ -31,7 +31,7 @@ void write(const Hello& body, wire::Envelope::Body::Builder out) {
     introduction.setNameInUse(body.self->name_in_use);
     if (const Terms& from = body.self->terms; from != Terms()) {
       auto terms = introduction.initTerms();
-      terms.setRebases(from.rebases);
+      terms.setLeaf(from.is_leaf);
       terms.setPatience(from.patience_millis);
       terms.setGrant(data_of(from.grant));
       terms.setContact(text_of(from.contact));

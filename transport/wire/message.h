@@ -50,7 +50,7 @@ bool is_valid_name(std::string_view name);
 
 // What a hub and a leaf agree on (docs/internals/fleets.md).
 struct Terms {
-  bool rebases = false;  // of a leaf: it accepts grants, and rebases after a long absence
+  bool is_leaf = false;  // it accepts grants, and rebases after a long absence
   std::uint64_t patience_millis = 0;  // of a hub: how long it waits for such a leaf; 0: for ever
   std::string grant = {};             // of a hub: an encoded node::Grant, if the leaf is a device
   std::string contact = {};           // of a leaf: how the devices at its site reach it

@@ -170,7 +170,7 @@ struct CoreOptions {
   std::chrono::microseconds sync_every{0};
   bool marks_replica_ids = false;  // new ones tell whose they are (rejoin/crdt/name_mark.h)
 
-  // These apply to paged spaces (Core::use_paging).
+  // These apply to durable spaces.
   CellCache cache = {};  // the host creates the cache from these settings
   // A peer that has nothing of a space of this size gets a disk-to-disk copy.
   std::size_t copy_from_bytes = 32u << 20;
@@ -178,10 +178,7 @@ struct CoreOptions {
   std::size_t delta_bytes_max = std::size_t{512} << 20;
   std::size_t memory_max = 0;  // that fit_to_memory() has fitted these options to; 0: none
 
-  // These need an overlay and a badge (docs/internals/fleets.md).
-  // A leaf can be a device, and rebases after a long absence. Any other node stops waiting for such
-  // a leaf after `member_away_after`.
-  bool takes_rebases = false;
+  // Of a hub. They need an overlay and a badge (docs/internals/fleets.md).
   std::vector<DeviceRule> devices = {};
 
   // For how long a forward jump of the wall clock deletes nothing, unless a peer confirms it.
@@ -391,10 +388,10 @@ class Core {
   Core& operator=(const Core&) = delete;
 
   // ---- Spaces ----
-  // Call it before any space is opened. Durable spaces other than the member list then keep only a
-  // cache of their cells in memory, and their documents may throw LoadError.
-  void use_paging(const PagedStorage& paged);
-  const CellCache* cache() const;  // null without paging
+  // Call it before any space is opened; durable spaces need it. Except for system spaces, they keep
+  // only a cache of their cells in memory, and their documents may throw LoadError.
+  void use_store(const PagedStorage& paged);
+  const CellCache* cache() const;  // null without a store
   // Evicts what exceeds the cache. take_batch() does so too. Call it after reading a document.
   void trim_cache();
   // The next checkpoint removes the keys of deleted cells from the space's index, and any

@@ -56,7 +56,7 @@ class Lease {
   Result<Committed> transact(const std::string& author, const std::string& note,
                              const std::function<Status(Transaction&)>& write, Now now);
 
-  // Counts what this lease loads. Null without paging.
+  // Counts what this lease loads. Null without a store.
   const CellCache* cache() const { return is_paging_ ? cache_.get() : nullptr; }
   bool has_changes() const { return !commits_.empty() || has_expired_; }
 

@@ -63,7 +63,7 @@ Core::~Core() = default;
 
 // ---- Spaces ----
 
-void Core::use_paging(const PagedStorage& paged) {
+void Core::use_store(const PagedStorage& paged) {
   REJOIN_ASSERT(impl_->catalog.all().empty());
   impl_->context.paged = paged;
 }

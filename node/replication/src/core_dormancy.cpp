@@ -13,7 +13,7 @@ Status Core::Impl::open_catalog(bool is_in_doubt) {
   CellStore* store = context.paged.store.get();
   if (store == nullptr || !store->loads_on_demand()) return {};
   // A leaf renews the record of each space whenever it agrees with a hub.
-  if (!node.is_rebasing_leaf()) dormancy.enable();
+  if (!node.is_leaf()) dormancy.enable();
   // A storage that has returned all spaces has no valid catalog.
   if (!catalog.residents.empty()) return {};
   REJOIN_TRY_ASSIGN(const std::vector<std::string> awake, dormant.open());
@@ -32,7 +32,7 @@ Status Core::Impl::open_catalog(bool is_in_doubt) {
     cache.trim();
   }
   if (catalog.member_list() != nullptr) removals.review_soon();
-  if (!node.is_rebasing_leaf()) return {};
+  if (!node.is_leaf()) return {};
   REJOIN_TRY(waker.wake_matching("*"));
   opener.restore_sync_times();
   return {};

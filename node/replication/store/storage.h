@@ -88,7 +88,6 @@ struct PersistBatch {
   // Records that are in no log, because a checkpoint of this batch holds what they brought, of
   // spaces that keep their history.
   std::vector<LogRecord> superseded;
-  // Only a core with a CellStore produces these.
   std::vector<std::string> dropped = {};
   std::vector<MoveRecord> moved = {};
   std::vector<CellsRecord> cells = {};

@@ -36,7 +36,7 @@ void AttachmentNode::follow_dormancy() {
 void AttachmentNode::poll_dormancy() {
   if (!machine_.paused()) follow_dormancy();
   const node::CoreOptions& options = machine_.core().options();
-  const bool may_sleep = options.dormant_after > Duration(0) && machine_.core().cache() != nullptr;
+  const bool may_sleep = options.dormant_after > Duration(0);
   if (!may_sleep && !followed_.expired()) return;
   const Duration pause = std::min(options.dormant_after, options.exchange_interval / 10) / 2;
   cluster_.after(std::max<Duration>(pause, std::chrono::milliseconds(1)), [this, life = life_] {

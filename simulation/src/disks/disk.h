@@ -39,14 +39,14 @@ class Disk : public node::Storage {
   virtual Left crash(const node::PersistBatch* under_way) = 0;
   // What load() would return if the disk could be read. Changes nothing.
   virtual Result<std::vector<node::StoredSpace>> look() = 0;
-  // Like load(), for a core that pages; then cell_store() is null only if the spaces are whole.
+  // Like load(), for a core.
   virtual Result<std::vector<node::StoredSpace>> load_paged(
       const std::shared_ptr<CellCache>& cache) = 0;
   virtual std::shared_ptr<node::CellStore> cell_store() = 0;
   // For later calls of load_paged(): see SqliteOptions::loads_on_demand.
   void set_loads_on_demand(bool loads_on_demand) { loads_on_demand_ = loads_on_demand; }
   virtual void fail_read_after(std::optional<std::uint64_t> reads) = 0;
-  // Runs one input of a core that pages. Now and then, a read from the disk fails during it.
+  // Runs one input of a core. Now and then, a read from the disk fails during it.
   template <class Input>
   void with_failing_loads(const Input& input) {
     constexpr std::uint64_t inputs_per_failure = 16;

@@ -99,7 +99,8 @@ Process::Outcome Process::apply(const NodeInput& input) {
 
 void Process::start(Outcome& outcome) {
   ++life_;
-  auto stored = disk_.load();
+  const auto cache = std::make_shared<CellCache>();
+  auto stored = disk_.load_paged(cache);
   if (!stored.ok()) {
     return broken(outcome, Promise::durability,
                   "cannot load its own store: " + stored.error().to_string());
@@ -108,6 +109,7 @@ void Process::start(Outcome& outcome) {
   Random ids = Random(hash_bytes(options.name).low).fork(life_);
   for (auto& word : options.random_seed) word = ids.next();
   core_ = std::make_unique<node::Core>(std::move(options), local_now());
+  core_->use_store({disk_.cell_store(), cache});
   for (auto& space : *stored) {
     if (space.document.clock_with_retired() != on_disk_) {
       return broken(outcome, Promise::durability,
@@ -192,6 +194,11 @@ void Process::pump(Outcome& outcome) {
         break;
     }
   }
+  for (node::Load& load : outputs.loads) {
+    load.prefetch.read();
+    core_->loaded(std::move(load), local_now());
+  }
+  if (!outputs.loads.empty()) pump(outcome);
 }
 
 // What can be said of this node alone.

@@ -141,7 +141,7 @@ const std::vector<Knob>& knobs_in_order() {
          node::fit_to_memory(size(v), o);
          o.part_bytes = std::max(o.part_bytes, page_bytes);
        }},
-      // 0: the node does not page. The other sizes are derived so that small states exceed them.
+      // 0: the default. The other sizes are derived so that small states exceed them.
       {"cache_bytes",
        false,
        {1, 64 * kib},
@@ -171,7 +171,7 @@ const std::vector<Knob>& knobs_in_order() {
        true,
        {1 * s, 60 * s},
        [](CoreOptions& o, std::uint64_t v) { o.clock_doubt = micros(v); }},
-      // Only on a node that pages. 0: no space becomes dormant.
+      // 0: no space becomes dormant.
       {"dormant_after",
        true,
        {20 * ms, 3 * s},
@@ -301,8 +301,12 @@ Duration draw_host_duration(const Scenario& scenario, const std::string& knob, R
   return named == scenario.core.end() ? Duration(0) : micros(random.draw(named->second));
 }
 
-bool is_paging(const CoreOptions& options) {
+bool has_small_cache(const CoreOptions& options) {
   return options.cache.unit_bytes_max != CellCache().unit_bytes_max;
+}
+
+bool evicts(const CoreOptions& options) {
+  return has_small_cache(options) || options.dormant_after > Duration(0);
 }
 
 }  // namespace rejoin::simulation

@@ -25,7 +25,8 @@ bool is_duration_knob(const std::string& name);
 // Reports to `table` where peers would count as dead between any two exchanges.
 void check_exchange_interval(TomlTable& table, const CoreKnobs& core);
 
-// Whether `cache_bytes` was drawn, so that the node pages its spaces.
-bool is_paging(const node::CoreOptions& options);
+bool has_small_cache(const node::CoreOptions& options);  // `cache_bytes` was drawn
+// Whether cells leave memory in a run, whose states are small.
+bool evicts(const node::CoreOptions& options);
 
 }  // namespace rejoin::simulation

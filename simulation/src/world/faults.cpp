@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "rejoin/crdt/assert.h"
+#include "scenario/knobs.h"
 
 namespace rejoin::simulation {
 
@@ -537,7 +538,7 @@ void Faults::disturb_clients(NodeIndex node, FaultKind kind, Duration lasts) {
 void Faults::flip_bit(NodeIndex node) {
   if (hosts_[node]->keeps_unacknowledged()) return;
   // The checks read the documents of a running node, and need its evicted cells.
-  if (hosts_[node]->up() && hosts_[node]->core().cache() != nullptr) return;
+  if (hosts_[node]->up() && evicts(hosts_[node]->core().options())) return;
   note({FaultKind::bit_flip, {}, {}, {hosts_[node]->name()}, {}});
   trace("bit_flip " + hosts_[node]->name());
   hosts_[node]->disk().flip_bit();

@@ -74,8 +74,7 @@ void Host::mark(Recording::MarkKind kind, const std::string& text) {
 }
 
 bool Host::start() {
-  const auto cache =
-      is_paging(options_.core) ? std::make_shared<CellCache>(options_.core.cache) : nullptr;
+  const auto cache = std::make_shared<CellCache>(options_.core.cache);
   std::size_t returned = 0;
   const auto load = [&] { return load_all(cache, returned); };
   auto stored = load();
@@ -108,8 +107,8 @@ bool Host::start() {
   } else {
     core_ = std::make_shared<node::Core>(std::move(options), local_now());
   }
-  cache_ = disk_->cell_store() ? cache : nullptr;
-  if (cache_) core_->use_paging({disk_->cell_store(), cache_});
+  cache_ = cache;
+  core_->use_store({disk_->cell_store(), cache_});
   if (lends()) lend_spaces();
   limit_loads(false);  // as in a real node, while it replays its log
   answers_ = {};
@@ -172,7 +171,7 @@ void Host::declare(const Workload::Space& space) {
 void Host::find_document(const std::string& name, SpaceView& space) {
   if (space.document != nullptr || !core_->is_awake(name)) return;
   space.document = &core_->document(name);
-  if (services_.trace.recorder() != nullptr || core_->cache() != nullptr) {
+  if (services_.trace.recorder() != nullptr || has_small_cache(options_.core)) {
     core_->track_changes(name, true);
   }
 }
@@ -374,18 +373,17 @@ void Host::pump() {
 }
 
 void Host::limit_loads(bool is_limited) const {
-  if (!cache_) return;
   cache_->loaded_bytes = 0;
   cache_->load_bytes_max = is_limited ? options_.core.cache.load_bytes_max : SIZE_MAX;
 }
 
 void Host::trim_after_check() {
-  if (up() && !paused_ && cache_ && options_.core.memory_max != 0) pump();
+  if (up() && !paused_ && options_.core.memory_max != 0) pump();
 }
 
 void Host::check_memory() {
   const node::CoreOptions& options = core_->options();
-  if (!cache_ || options.memory_max == 0) return;
+  if (options.memory_max == 0) return;
   std::size_t bytes = core_->accounted_bytes() + options.cache.load_bytes_max;
   // These documents exist only for the checks, but share the cache.
   for (const auto& [space, document] : dormant_) {
@@ -426,7 +424,7 @@ Duration Host::pump_once() {
   }
   for (const auto& notice : outputs.notices) {
     // Like a watcher's, these reads affect what is evicted.
-    if (core_->cache() != nullptr && notice.kind == node::Notice::Kind::changed) {
+    if (has_small_cache(options_.core) && notice.kind == node::Notice::Kind::changed) {
       for (const Path& path : notice.paths) (void)core_->document(notice.space).exists(path);
     }
     Recorder* const recorder = services_.trace.recorder();

@@ -264,7 +264,7 @@ class Host {
   template <class Input>
   void give_input(const Input& input) {
     limit_loads(true);
-    core_->cache() != nullptr&& options_.has_load_faults ? disk_->with_failing_loads(input)
+    options_.has_load_faults ? disk_->with_failing_loads(input)
                                                          : input();
     limit_loads(false);
   }
@@ -293,7 +293,7 @@ class Host {
 
   NodeIndex index_;
   HostOptions options_;
-  std::shared_ptr<CellCache> cache_;        // of the process, if it pages
+  std::shared_ptr<CellCache> cache_;        // of the process
   std::optional<HostOptions> own_options_;  // while it uses another host's
   const std::string name_ = options_.core.name;
   HostServices& services_;

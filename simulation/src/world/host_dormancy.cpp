@@ -10,12 +10,11 @@ namespace rejoin::simulation {
 // `returned` counts the spaces that the store has returned by itself. They come first.
 Result<std::vector<node::StoredSpace>> Host::load_all(const std::shared_ptr<CellCache>& cache,
                                                       std::size_t& returned) {
-  disk_->set_loads_on_demand(cache != nullptr);
-  REJOIN_TRY_ASSIGN(auto stored, cache ? disk_->load_paged(cache) : disk_->load());
+  disk_->set_loads_on_demand(true);
+  REJOIN_TRY_ASSIGN(auto stored, disk_->load_paged(cache));
   returned = stored.size();
-  const std::shared_ptr<node::CellStore> store = cache ? disk_->cell_store() : nullptr;
-  if (!store || !std::ranges::all_of(stored, node::is_system_space, &node::StoredSpace::name))
-    return stored;
+  const std::shared_ptr<node::CellStore> store = disk_->cell_store();
+  if (!std::ranges::all_of(stored, node::is_system_space, &node::StoredSpace::name)) return stored;
   REJOIN_TRY_ASSIGN(const auto names, store->space_names("", SIZE_MAX));
   for (const std::string& space : names) {
     if (node::is_system_space(space)) continue;

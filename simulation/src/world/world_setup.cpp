@@ -134,14 +134,17 @@ void World::make_hosts() {
   const bool is_long = scenario_.duration >= node::CoreOptions().settle_after;
   const bool is_settled = !scenario_.deployment && (identity.coin() || is_long);
   const node::Badge founder{.cluster = is_settled ? identity.next() | 1 : 0, .settled = is_settled};
+  const bool has_leaves =
+      scenario_.leaf_nodes > 0 || std::ranges::any_of(scenario_.configs, [](const auto& named) {
+        const auto& overlay = named.second.content->overlay;
+        return overlay && overlay->leaf;
+      });
   for (NodeIndex i = 0; i < scenario_.nodes.size(); ++i) {
     const std::uint64_t label = label_of(scenario_.nodes[i]);
     Random options_random = random_.fork(for_options).fork(label);
     const node::NodeOptions config = config_of(i, neighbours[i]);
     HostOptions options;
     options.core = node::core_options(config);
-    // A rebase writes by itself, and the oracle of the other workloads must know every write.
-    options.core.takes_rebases = fleet_ != nullptr;
     if (fleet_ != nullptr) {
       options.core.overlay->site_contact = config.overlay->advertise;
       options.core.public_keys = fleet_->layout().public_keys_of(i);
@@ -153,6 +156,8 @@ void World::make_hosts() {
       for (const auto& [name, key] : config.keys) options.keys.insert(name);
     }
     draw_core_options(scenario_, options_random, options.core);
+    // A rebase writes by itself, and the oracle of the other workloads must know every write.
+    if (fleet_ == nullptr && has_leaves) options.core.member_away_after = std::chrono::years(9);
     options.core.metered |= places[i].declared != nullptr && places[i].declared->metered;
     links += options.core.overlay          ? 3 * options.core.overlay->neighbours
              : has_stated_links(scenario_) ? 2 * neighbours[i].size()

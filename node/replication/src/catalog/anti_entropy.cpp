@@ -150,7 +150,7 @@ void AntiEntropy::note_equal_summary(const Peer& peer) {
     for (OpenSpace* space : uses_.catalog.spaces_of(peer))
       run_if_shared(*space, peer_reports::on_agreement);
   }
-  if (is_rebasing_leaf()) {
+  if (is_leaf()) {
     if (now() - peer.refreshed_at < peer.policy.patience / staleness::store_every_parts) return;
     link.refreshed_at = now();
     for (OpenSpace* space : uses_.catalog.spaces_of(peer))
@@ -218,7 +218,7 @@ void AntiEntropy::send_digests(const Peer& peer) {
   std::vector<transport::SpaceDigest> digests;
   for (OpenSpace* space : spaces_to_list(peer, are_all)) {
     Replica& replica = space->replica;
-    if (is_rebasing_leaf()) uses_.driver.run(*space, currency::on_digest_sent, peer);
+    if (is_leaf()) uses_.driver.run(*space, currency::on_digest_sent, peer);
     // The member list must not wait for its turn in a long walk.
     const bool goes_first = replica.kind != Replica::Kind::user && is_unsynced(*space, peer);
     if (!walks || goes_first) digests.push_back({replica.name, replica.digest(), replica.hash()});

@@ -21,7 +21,7 @@ constexpr std::size_t writable_per_device_max = 64;
 
 OpenSpace& Opener::add(std::string name, bool durable, Document document) {
   OpenSpace& space = uses_.catalog.add(std::move(name), durable, std::move(document));
-  if (!is_rebasing_leaf()) return space;
+  if (!is_leaf()) return space;
   restore_sync_time(space);
   if (space.replica.kind == Replica::Kind::local) restore_sync_times();
   return space;
@@ -54,11 +54,14 @@ Result<OpenSpace*> Opener::open(const std::string& name, const SpaceOptions& wan
                       name);
   }
   if (space == nullptr) {
-    space = &add(name, wanted.durable, Document(writer::draw_id(*this)));
     const PagedStorage& paged = context().paged;
-    if (wanted.durable && paged.store && !is_system_space(name)) {
-      start_paging(space->replica.document(), {paged.store->cells_of(name), paged.cache});
+    const bool pages = wanted.durable && !is_system_space(name);
+    if (pages && !paged.store) {
+      return make_error(ErrorCode::invalid_argument,
+                        "a durable space requires a store; set the node's directory", name);
     }
+    space = &add(name, wanted.durable, Document(writer::draw_id(*this)));
+    if (pages) start_paging(space->replica.document(), {paged.store->cells_of(name), paged.cache});
     uses_.driver.run(*space, writer::on_create);
   }
   if (wanted.history) space->replica.history = *wanted.history;

@@ -11,8 +11,8 @@ namespace rejoin::node {
 void Absences::review() {
   remove_the_dead();
   remove_the_stopped();
-  if (!options().takes_rebases || is_device()) return;
-  if (is_rebasing_leaf()) {
+  if (!options().overlay || is_device()) return;
+  if (is_leaf()) {
     end_absence(options().name, options().name);
     return;
   }
@@ -94,7 +94,7 @@ void Absences::suspect_unseen_leaves() {
   has_suspected_ = true;
   for (const auto& [name, entry] : uses_.members.entries) {
     const Peer* peer = uses_.peers.find(name);
-    if (MemberEntry(entry).rebases() && !(peer && peer->alive)) uses_.gossip.suspect(name);
+    if (MemberEntry(entry).leaf && !(peer && peer->alive)) uses_.gossip.suspect(name);
   }
 }
 
@@ -107,7 +107,7 @@ void Absences::give_up_leaves() {
   if (std::exchange(was_hub_missing_, is_hub_missing)) hub_missed_at_ = now();
   if (is_hub_missing) return;
   for (const std::string& name : missed) {
-    if (members.life_of(name) != Life::dead || !members.entry_of(name).rebases()) continue;
+    if (members.life_of(name) != Life::dead || !members.entry_of(name).leaf) continue;
     if (uses_.peers.awaits_upgrade(name)) continue;
     if (is_due(std::max(members.liveness.since(name), hub_missed_at_) +
                options().member_away_after))

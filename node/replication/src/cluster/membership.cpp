@@ -216,7 +216,6 @@ std::string Membership::own_entry() const {
   // In a full mesh, no node needs to be found.
   std::vector<std::string> listed =
       uses_.members.has_full_mesh() ? std::vector<std::string>() : uses_.rare.advertised();
-  if (is_rebasing_leaf()) listed.emplace_back(MemberEntry::rebasing_capability);
   if (!options().devices.empty()) {
     listed.push_back(std::string(MemberEntry::hub_capability) +
                      millis_text(options().member_away_after));

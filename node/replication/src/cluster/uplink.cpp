@@ -21,7 +21,7 @@ constexpr int sibling_pause_intervals = 4;
 // ---- The grant ----
 
 void Uplink::restore_grant() {
-  if (!is_rebasing_leaf() || is_device()) return;
+  if (!is_leaf() || is_device()) return;
   if (const std::optional<Value> stored = uses_.catalog.local_value(uplink_map, hubs_name)) {
     context().hubs.restore(stored->contents());
   }
@@ -31,7 +31,7 @@ void Uplink::restore_grant() {
 }
 
 void Uplink::note_grant(const Peer& hub, const std::string& encoded) {
-  if (!is_rebasing_leaf() || (is_device() && !context().hubs.contains(hub.name))) return;
+  if (!is_leaf() || (is_device() && !context().hubs.contains(hub.name))) return;
   std::optional<Grant> grant = Grant::decode(encoded);
   if (!grant && !encoded.empty()) return malformed(hub.name, "", "a grant is invalid");
   grants_[hub.name] = encoded;

@@ -19,9 +19,8 @@ Context::Context(CoreOptions options_in, Now now_in)
   options.chunk_bytes = std::clamp<std::size_t>(options.chunk_bytes, 1, transport::chunk_bytes_max);
   options.digests_per_message =
       std::clamp<std::size_t>(options.digests_per_message, 1, transport::digests_max);
-  options.takes_rebases = options.takes_rebases && options.overlay && options.badge;
-  const bool is_leaf = options.overlay && options.overlay->leaf;
-  REJOIN_ASSERT(options.devices.empty() || (options.takes_rebases && !is_leaf));
+  REJOIN_ASSERT(options.devices.empty() ||
+                (options.overlay && !options.overlay->leaf && options.badge));
   options.chunk_window = std::max<std::size_t>(options.chunk_window, 1);
 }
 

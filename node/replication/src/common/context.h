@@ -32,7 +32,7 @@ struct Context {
   const Micros started_at;
   std::optional<Grant> grant;            // set while this node is a device
   HubDirectory hubs{options};            // of a device
-  PagedStorage paged;                    // empty unless the host pages
+  PagedStorage paged;                    // empty without a store
   bool lends_spaces = false;             // Core::lend_with()
   bool has_new_ttl_corrections = false;  // the open spaces have yet to apply them
 
@@ -67,9 +67,9 @@ class Part {
     REJOIN_ASSERT(context_.grant.has_value());
     return *context_.grant;
   }
-  bool is_rebasing_leaf() const {
+  bool is_leaf() const {
     const auto& overlay = options().overlay;
-    return options().takes_rebases && overlay && overlay->leaf;
+    return overlay && overlay->leaf;
   }
   const OverlayOptions& overlay() const {
     const auto& overlay = options().overlay;

@@ -26,7 +26,7 @@ bool Handshake::admits(const Peer& peer, std::uint64_t process, const transport:
     refusal = "' no longer matches a [[devices]] rule; to make it a member, restart the hub";
   } else if (!DeviceIndex::can_record(peer.name)) {  // it could not be revoked
     refusal = "' has a name with the reserved prefix \"rejoin.\"; rename it";
-  } else if (!hello.self || !hello.self->terms.rebases) {
+  } else if (!hello.self || !hello.self->terms.is_leaf) {
     refusal = "' matches a [[devices]] rule, so it must be a leaf";
   } else if (Status site = uses_.devices.check_site(options().devices, peer.name); !site) {
     refusal = "' has an ambiguous name: " + site.error().message;
@@ -82,7 +82,7 @@ Handshake::Outcome Handshake::on_hello(const Peer& from, std::uint64_t sender,
 void Handshake::learn(const Peer& peer, const transport::Hello& hello) {
   Peer& link = uses_.peers.edit(peer);
   link.facts.takes_copies = hello.takes_copies;
-  if (hello.self) link.facts.terms = {hello.self->terms.rebases, hello.self->terms.patience_millis};
+  if (hello.self) link.facts.terms = {hello.self->terms.is_leaf, hello.self->terms.patience_millis};
   uses_.peers.update_policy(peer);
   if (!hello.self) return;
 

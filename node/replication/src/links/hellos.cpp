@@ -34,9 +34,9 @@ std::string Hellos::describe_removal(const std::string& name) const {
 }
 
 transport::Terms Hellos::terms_for(const Peer& peer) const {
-  if (!options().takes_rebases) return {};
-  if (is_rebasing_leaf()) {
-    return {.rebases = true,
+  if (!options().overlay) return {};
+  if (is_leaf()) {
+    return {.is_leaf = true,
             .contact = overlay().site_contact,
             .report = is_device() && peer.policy.trusted ? uses_.reporter.encoded() : ""};
   }

@@ -68,8 +68,6 @@ class MemberEntry {
     return has;
   }
 
-  static constexpr std::string_view rebasing_capability = "rejoin.rebase";
-  bool rebases() const { return leaf && has_space(rebasing_capability); }
   // Followed by the milliseconds for which this hub waits for its devices.
   static constexpr std::string_view hub_capability = "rejoin.hub=";
   std::chrono::milliseconds device_patience() const { return time_after(hub_capability); }

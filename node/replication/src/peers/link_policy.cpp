@@ -34,9 +34,9 @@ void set_scope(LinkPolicy& policy, const Part& node, const std::string& name,
 }
 
 Micros patience_with(const Part& node, const LinkFacts& facts) {
-  if (!facts.terms || !node.options().takes_rebases) return never;
-  if (!node.is_rebasing_leaf()) {
-    return facts.terms->rebases ? node.options().member_away_after : never;
+  if (!facts.terms || !node.options().overlay) return never;
+  if (!node.is_leaf()) {
+    return facts.terms->is_leaf ? node.options().member_away_after : never;
   }
   if (facts.is_restricted) return node.is_device() ? Micros(node.own_grant().patience) : never;
   const std::chrono::milliseconds patience(bounded_millis(facts.terms->patience_millis));
@@ -63,7 +63,7 @@ LinkPolicy link_policy(const Part& node, const MemberList& members, const std::s
   policy.adopts_stability = facts.is_restricted || members.is_outsider(name);
 
   policy.patience = patience_with(node, facts);
-  policy.is_hub = node.options().takes_rebases && policy.trusted && !facts.is_leaf;
+  policy.is_hub = node.options().overlay && policy.trusted && !facts.is_leaf;
   // Leaves are not linked with each other, however small the cluster is.
   const bool is_spoke = facts.is_leaf && policy.patience != never;
   policy.on_tree = policy.trusted ? is_spoke || !members.has_full_mesh() : policy.dependent;

@@ -38,7 +38,7 @@ std::size_t page_bytes(const Step& step, const Peer& peer) {
   const Micros round_trip = std::max(peer.round_trip.estimate(), Micros{1});
   auto least =
       static_cast<std::size_t>(bytes_per_second_min * round_trip / std::chrono::seconds(1));
-  if (step.is_rebasing_leaf()) {
+  if (step.is_leaf()) {
     const auto pages =
         static_cast<std::size_t>(peer.policy.patience / uploads_per_patience / round_trip);
     least = std::max(least, std::min(total_bytes(step.document) / std::max<std::size_t>(pages, 1),

@@ -17,7 +17,7 @@ namespace {
 
 using staleness::Millis;
 
-bool is_tracked(const Step& step) { return step.is_rebasing_leaf() && !step.is_system(); }
+bool is_tracked(const Step& step) { return step.is_leaf() && !step.is_system(); }
 
 bool writes_remove_wins_set(const Event& event) {
   return std::ranges::any_of(paths_of(event), [](const Path& path) {
@@ -118,7 +118,7 @@ void begin_record(Step& step) {
 }
 
 void on_peer_up(Step& step, const Peer& peer) {
-  if (!step.is_rebasing_leaf()) return;
+  if (!step.is_leaf()) return;
   peer.policy.trusted ? begin_record(step) : reports::send(step, peer, true);
 }
 
@@ -126,7 +126,7 @@ void on_report(Step& step, const Peer& peer, const transport::ClockReport& repor
                const Clock* applied) {
   const transport::Currency& theirs = report.currency;
   const bool has_all = applied != nullptr && step.document.includes(*applied);
-  if (!step.is_rebasing_leaf()) {
+  if (!step.is_leaf()) {
     if (has_all && collection::adopts_stability(step))
       collection::adopt_stable(step, theirs.stable);
     if (step.is_system()) return;
@@ -162,7 +162,7 @@ void on_report(Step& step, const Peer& peer, const transport::ClockReport& repor
 
 void on_agreement(Step& step, const Peer& peer) {
   if (step.is_system()) return;
-  if (!step.is_rebasing_leaf()) return note_caught_up(step, peer);
+  if (!step.is_leaf()) return note_caught_up(step, peer);
   Replica::Staleness& own = step.replica.staleness;
   if (const std::optional<Millis> time = staleness::synced_at(step, peer))
     advance(step, peer, *time);

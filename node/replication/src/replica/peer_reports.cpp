@@ -183,7 +183,7 @@ void on_report(Step& step, const Peer& peer, const transport::ClockReport& messa
   if (!peer.policy.trusted) progress.reports.ahead = missing_here(step.document, message.applied);
 
   // A stale leaf sends nothing before it has rebased.
-  const bool may_send = may_write && (step.is_rebasing_leaf() || message.currency.synced_at == 0);
+  const bool may_send = may_write && (step.is_leaf() || message.currency.synced_at == 0);
   std::optional<retired_ids::Report> report = retired_ids::interpret(step, message, may_send);
   const Clock* applied = report && !report->lacks_retired ? &report->applied : nullptr;
   currency::on_report(step, peer, message, applied);

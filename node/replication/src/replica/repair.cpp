@@ -29,7 +29,7 @@ constexpr const char* repair_note = "holds diverged values";
 // Hubs win over leaves. Between other members the greater hash wins, so that one state spreads in
 // any topology.
 bool must_yield(const Step& step, const Peer& peer, const StateHash& theirs) {
-  if (peer.policy.patience != never) return step.is_rebasing_leaf();
+  if (peer.policy.patience != never) return step.is_leaf();
   return theirs > step.document.hash();
 }
 
@@ -207,7 +207,7 @@ Status replace(Step& step, const Peer& peer, const Replica::Repair& repair, Docu
 
 // ---- Getting the peer's state ----
 
-// A state in memory serves where either side does not page the space.
+// A state in memory serves where either side does not store the space.
 Micros request(Step& step, const Peer& peer, Replica::Repair& repair) {
   const Progress& progress = step.progress(peer);
   if (repair.request_at > step.now()) return repair.request_at;

@@ -16,7 +16,7 @@ transport::Currency currency_for(Step& step, const Peer& peer) {
   Progress& progress = step.progress(peer);
   transport::Currency currency;
   if (peer.policy.adopts_stability) currency.stable = step.replica.garbage.stable.clock();
-  if (!step.is_rebasing_leaf()) {
+  if (!step.is_leaf()) {
     if (staleness::awaits_all_hubs(step, peer))
       currency.synced_at = staleness::complete_until(step);
     return currency;

@@ -53,7 +53,7 @@ bool is_uploading(const Step& step) {
 }
 
 bool wants_rebase(const Step& step, const Peer& peer) {
-  if (!step.is_rebasing_leaf() || compare(step, peer) != Order::behind) return false;
+  if (!step.is_leaf() || compare(step, peer) != Order::behind) return false;
   const Progress* progress = step.replica.find(peer);
   if (progress == nullptr) return false;
   if (!peer.policy.trusted) return !progress->is_sending();

@@ -31,7 +31,7 @@ enum class Order : std::uint8_t { level, behind, ahead, unknown };
 Order compare(const Step& step, const Peer& peer);  // this replica with the peer's
 // Whether the two may exchange writes in the usual way.
 inline bool is_level(const Step& step, const Peer& peer) {
-  return !step.is_rebasing_leaf() || compare(step, peer) == Order::level;
+  return !step.is_leaf() || compare(step, peer) == Order::level;
 }
 // With `is_whole`, also as a state on which the peer can rebase.
 bool may_send_writes(const Step& step, const Peer& peer, bool is_whole = false);
