@@ -68,6 +68,7 @@ TEST_P(OnDemand, needs_both_the_request_and_a_catalog) {
   EXPECT_EQ(restart(true), all);
   ASSERT_TRUE(write_catalog(*disk_));
   EXPECT_EQ(restart(false), all);
+  disk_->crash(nullptr);
   EXPECT_EQ(hashes_of(disk_->look().value()), all);
   EXPECT_EQ(restart(true), (Hashes{{local_space, all.at(local_space)}}));
   EXPECT_EQ(cells_->space_names("", 3).value(), (Names{local_space, "user-0", "user-1"}));

@@ -138,7 +138,7 @@ TEST_F(SqliteStoreFaults, power_loss_at_any_moment_loses_nothing_acknowledged) {
 TEST_F(SqliteStoreFaults, power_loss_during_recovery_loses_neither_writes_nor_doubts) {
   simulation::Random random(11);
   int doubted = 0;
-  constexpr std::uint64_t losses = 40;
+  constexpr std::uint64_t losses = 120;
   const std::uint64_t operations_total = operations_of_workload(9, 40);
   for (std::uint64_t loss = 1; loss <= losses; ++loss) {
     write_workload_until(operations_total * loss / (losses + 1), 9, 40);
