@@ -121,7 +121,7 @@ DeviceStatus recorded_status(const std::string& own_name, const NodeView& view,
 }  // namespace
 
 DeviceSync::DeviceSync(const Catalog& catalog, const Peer& device)
-    : reported_at(device.sync.listed_at) {
+    : is_reported(!device.sync.awaits_dormant), reported_at(device.sync.listed_at) {
   for (const SpaceId id : device.device.spaces) {
     const Replica& replica = catalog.find(id)->replica;
     if (!replica.is_shared_with(device)) continue;

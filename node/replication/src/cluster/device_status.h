@@ -15,7 +15,7 @@ struct DeviceSync {
 
   bool is_level() const { return is_reported && !lacks_state && lag == 0 && unsent == 0; }
 
-  bool is_reported = true;  // its clock of every space is known
+  bool is_reported;  // its clock of every space is known
   // This node knows of all writes that the device had sent or reported by then. Negative: never.
   Micros reported_at;
   std::uint64_t lag = 0;     // writes that it is not known to have
