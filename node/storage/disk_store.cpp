@@ -112,8 +112,9 @@ Status DiskStore::connect() {
     }
     if (auto status = create(); !status.ok()) return status;
   }
-  // SQLite takes a journal that it fails to stat for absent, and would read a half-updated file.
+  // The connection below keeps its locks, so no journal may be left for it or for the cell reader.
   REJOIN_TRY_ASSIGN(const bool has_journal, has_contents(vfs_, journal_path(path_)));
+  if (has_journal) REJOIN_TRY(open_without_journal(vfs_, path_));
   const Result<bool> has_log = has_contents(vfs_, write_ahead_path(options_.directory));
   if (!has_log.ok()) return has_log.error();
   had_write_ahead_log_ = *has_log;
@@ -122,11 +123,7 @@ Status DiskStore::connect() {
   if (!connection.ok()) return std::move(connection).error();
   connection_ = *std::move(connection);
   if (auto status = configure(); !status.ok()) return status;
-  REJOIN_TRY(recognize());
-  if (!has_journal) return {};
-  // Releases the exclusive lock of the rollback, which would keep the cell reader out.
-  return connection_->execute(
-      "PRAGMA locking_mode=NORMAL;PRAGMA user_version;PRAGMA locking_mode=EXCLUSIVE");
+  return recognize();
 }
 
 Status DiskStore::create() {
