@@ -133,7 +133,9 @@ Result<node::StoredSpace> ModelDisk::open_space(const std::string& name, const K
   node::SpaceLoader loader(name, kept.replica, kept.last_time);
   if (kept.hash) loader.expect_hash(*kept.hash);
   if (cache) {
-    REJOIN_TRY(loader.open_paged(kept.header, {cells_, cache}, write_index, luck_().coin()));
+    // A real store of this size is loaded in full, and a story shows only the values in memory.
+    const bool verifies = cache->bytes_max == CellCache().bytes_max || luck_().coin();
+    REJOIN_TRY(loader.open_paged(kept.header, {cells_, cache}, write_index, verifies));
   } else if (kept.checkpointed) {
     REJOIN_TRY(loader.header(kept.header));
     for (const auto& [key, bytes] : kept.cells) REJOIN_TRY(loader.cell(key, bytes));

@@ -6,7 +6,6 @@
 #include <set>
 
 #include "core/core.h"
-#include "host/paging.h"
 #include "rejoin/crdt/history.h"
 #include "rejoin/crdt/json.h"
 #include "report/printable.h"
@@ -93,8 +92,6 @@ std::string cell_name(const std::string& space, const Path& cell) {
 }
 
 std::string cell_reading(const Document& document, const Path& cell) {
-  // Any read affects what is evicted, so recording a run would change it.
-  if (is_paged(document)) return "changes";
   auto json = to_json(document, cell);
   if (!json.ok()) return "is removed";
   if (cell.is_root()) {

@@ -203,6 +203,12 @@ std::uint64_t feasible(std::string_view knob, std::uint64_t drawn, const Scenari
   if (knob == "chunk_window")
     return std::max(drawn, window_bytes_min / std::max<std::uint64_t>(1, earlier.chunk_bytes));
   if (knob == "sync_every" && scenario.workload.shown_within > Duration(0)) return 0;
+  // A busy space is examined once per interval.
+  constexpr std::uint64_t examinations_max = 10'000;
+  if (knob == "dormant_after") {
+    const auto duration = static_cast<std::uint64_t>(scenario.duration.count());
+    return std::max(drawn, duration / examinations_max);
+  }
   if (knob == "leaves_max" && scenario.fleet) return scenario.nodes.size();
   if (knob != "leaves_max" || scenario.leaf_nodes == 0) return drawn;
   // Leave a place for every leaf, even if all others connect to as many hubs as they can.

@@ -152,6 +152,7 @@ bool Host::start() {
   trace("start " + name() + (uncertain ? " uncertain" : ""));
   if (Recorder* recorder = services_.trace.recorder()) {
     recorder->end(Recording::SpanKind::down, {index_});
+    if (has_small_cache(options_.core)) recorder->note_small_cache(index_);
     mark(Recording::MarkKind::start,
          uncertain ? "starts; its last writes may not have reached the disk" : "starts");
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "host/paging.h"
 #include "report/cell_text.h"
 #include "report/printable.h"
 #include "wire/message.h"
@@ -282,18 +283,25 @@ void Recorder::committed(NodeIndex node, const std::string& space, const Event& 
 }
 
 // The document has the result of only the last write to each cell.
-void Recorder::read_results(const std::vector<RecentWrite>& writes, const Document& document) {
+// Recording must not change a run, so it neither loads cells nor affects which ones are evicted.
+std::string Recorder::reading(NodeIndex node, const Document& document, const Path& cell) const {
+  if (small_caches_.contains(node) || has_evicted(document)) return "changes";
+  return cell_reading(document, cell);
+}
+
+void Recorder::read_results(NodeIndex node, const std::vector<RecentWrite>& writes,
+                            const Document& document) {
   std::set<Path> seen;
   for (auto write = writes.rbegin(); write != writes.rend(); ++write) {
     if (!seen.insert(write->cell).second || !write->needs_reading) continue;
-    into_.marks[write->mark].readings[write->position] = cell_reading(document, write->cell);
+    into_.marks[write->mark].readings[write->position] = reading(node, document, write->cell);
   }
 }
 
 void Recorder::learned(NodeIndex node, const std::string& space, const Document& document,
                        const std::vector<Path>& paths) {
   const std::vector<RecentWrite> own = std::exchange(recent_[{node, space}], {});
-  read_results(own, document);
+  read_results(node, own, document);
   if (!is_in_part()) return;
   std::vector<Path> cells = cells_of(paths);
   std::erase_if(cells, [&](const Path& cell) {
@@ -311,7 +319,7 @@ void Recorder::learned(NodeIndex node, const std::string& space, const Document&
   for (const Path& cell : cells) {
     if (add_group(applied, space, cell)) continue;
     applied.paths.push_back(index_of(cell_name(space, cell)));
-    applied.readings.push_back(cell_reading(document, cell));
+    applied.readings.push_back(reading(node, document, cell));
   }
   drop_repeated_mark();
 }
@@ -321,7 +329,7 @@ void Recorder::read_last_commits(
   for (const auto& [place, writes] : std::exchange(recent_, {})) {
     if (writes.empty()) continue;
     if (const Document* document = document_of(place.first, place.second)) {
-      read_results(writes, *document);
+      read_results(place.first, writes, *document);
     }
   }
 }

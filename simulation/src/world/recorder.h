@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -38,6 +39,7 @@ class Recorder {
   // These paths of the document have changed there.
   void learned(NodeIndex node, const std::string& space, const Document& document,
                const std::vector<Path>& paths);
+  void note_small_cache(NodeIndex node) { small_caches_.insert(node); }
   void mark(Recording::MarkKind kind, NodeIndex node, std::string text);
   void begin(Recording::SpanKind kind, std::vector<NodeIndex> nodes, bool disk_lost = false);
   void end(Recording::SpanKind kind, const std::vector<NodeIndex>& nodes);  // the last one alike
@@ -60,7 +62,9 @@ class Recorder {
     bool needs_reading = false;
   };
 
-  void read_results(const std::vector<RecentWrite>& writes, const Document& document);
+  std::string reading(NodeIndex node, const Document& document, const Path& cell) const;
+  void read_results(NodeIndex node, const std::vector<RecentWrite>& writes,
+                    const Document& document);
   bool is_hidden(const std::string& space, const Path& cell) const;
   bool add_group(Recording::Mark& mark, const std::string& space, const Path& cell);
   void drop_repeated_mark();
@@ -71,6 +75,7 @@ class Recorder {
   std::string contents_of(std::string_view bytes, std::vector<Recording::PathIndex>& paths) const;
 
   Recording& into_;
+  std::set<NodeIndex> small_caches_;
   const EventQueue& queue_;
   const RecordedPart part_;
   std::uint64_t messages_ = 0, messages_in_part_ = 0;
