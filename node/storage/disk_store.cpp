@@ -112,9 +112,8 @@ Status DiskStore::connect() {
     }
     if (auto status = create(); !status.ok()) return status;
   }
-  // The connection below keeps its locks, so no journal may be left for it or for the cell reader.
+  // SQLite takes a journal that it fails to stat for absent, and would read a half-updated file.
   REJOIN_TRY_ASSIGN(const bool has_journal, has_contents(vfs_, journal_path(path_)));
-  if (has_journal) REJOIN_TRY(open_without_journal(vfs_, path_));
   const Result<bool> has_log = has_contents(vfs_, write_ahead_path(options_.directory));
   if (!has_log.ok()) return has_log.error();
   had_write_ahead_log_ = *has_log;
@@ -123,7 +122,12 @@ Status DiskStore::connect() {
   if (!connection.ok()) return std::move(connection).error();
   connection_ = *std::move(connection);
   if (auto status = configure(); !status.ok()) return status;
-  return recognize();
+  REJOIN_TRY(recognize());
+  if (!has_journal || format_ <= last_version_with_log) return {};
+  // The lock of a rollback would keep the cell reader out, and so might a journal that is left.
+  connection_.reset();
+  REJOIN_TRY(open_without_journal(vfs_, path_));
+  return connect();
 }
 
 Status DiskStore::create() {
