@@ -1,11 +1,15 @@
+import os
 from collections.abc import Iterator
 from contextlib import ExitStack
 
 import pytest
 from fleet import Fleet
-from upgrade.samples import unpacked
+from real_nodes import PROGRAM
 
+os.environ.setdefault("REJOIN_PROGRAM", PROGRAM)  # for rejoin.open
 pytest.register_assert_rewrite("upgrade.contents")
+
+from upgrade.samples import unpacked  # noqa: E402
 
 
 @pytest.fixture

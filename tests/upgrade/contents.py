@@ -52,6 +52,15 @@ def history(node):
     return [[one["event"], one["time_ms"], one["author"], len(one["writes"])] for one in events]
 
 
+def without_authored_counts(events):
+    return [event[:3] if event[2] else event for event in events]
+
+
+def first_history(node):
+    """0.1.0 counted the record of an idempotency key, which each authored event has, as writes."""
+    return without_authored_counts(history(node))
+
+
 def past(node):
     """The value at the version that the recording has saved in /version."""
     return node.ask("at", space="s", path="/past", version=export(node, "/version"))["json"]
@@ -121,6 +130,7 @@ READERS = {
         hashes,
         clock,
         history,
+        first_history,
         past,
         expiries,
         attachments,

@@ -13,6 +13,7 @@ from unittest.mock import patch
 
 from fake_clocks import fake_clock
 from hubs import Host
+from upgrade.contents import without_authored_counts
 from upgrade.releases import since
 
 DATA = Path(__file__).parent / "data"
@@ -35,13 +36,20 @@ def releases_with(name: str) -> list[str]:
     return since(FIRST_RELEASES[name])
 
 
+def as_in_first_release(expected: dict) -> dict:
+    if "history" in expected:
+        expected["first_history"] = without_authored_counts(expected.pop("history"))
+    return expected
+
+
 class Sample:
     """`expected` is what the release itself read. `nodes` are not started."""
 
     def __init__(self, folder: Path, release: str, days_later: int) -> None:
         self.folder = folder
         self.release = release
-        self.expected = json.loads((folder / "expected.json").read_text())
+        hook = as_in_first_release if release == "0.1.0" else None
+        self.expected = json.loads((folder / "expected.json").read_text(), object_hook=hook)
         now = self.expected["time"] + 60 + days_later * 86_400
         self.seconds_ahead = now - int(time.time())  # of the nodes' clock
         self.nodes: dict[str, Host] = {}

@@ -16,6 +16,7 @@
 #include "expiry/timetable.h"
 #include "host/paging.h"
 #include "rebase/holding.h"
+#include "rebase/reinsertions.h"
 #include "rebase/split_writes.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/reserved.h"
@@ -105,12 +106,23 @@ class Rebase::Impl : StoreWorker {
  private:
   void note_unsent(const std::map<Path, NodeIndex>& unsent) {
     const Expiries::Suspension as_held(store_.expiries);
+    const std::vector<Sequence> known = writers_.dense(known_);
+    const Reinsertions reinserted(store_);
     std::set<Path> expiring;
-    for (const auto& [path, cell] : unsent) note_expiring_entries(path, cell, expiring);
+    for (const auto& [path, cell] : unsent) {
+      note_expiring_entries(path, cell, expiring);
+      with_existing_sequence(tree_.node(cell), [&](const auto& sequence) {
+        sequence.load_where([&](const SegmentSummary& stub) {
+          const ElementCounts& counts = stub.outline.counts;
+          return counts.live < counts.total && stub.has_write_beyond(known);
+        });
+      });
+    }
     std::erase_if(expiring, [&](const Path& entry) { return !has_known_part(entry); });
     // Nothing is loaded from here on, so a failure has noted nothing.
     expiring_.merge(expiring);
     for (const auto& [path, cell] : unsent) {
+      note_removals(path, cell, known, reinserted);
       note_writes_in_elements(path, cell);
       const Node& node = tree_.node(cell);
       if (node.type == Type::element && tree_.removal_wins(node)) set_elements_.push_back(path);
@@ -118,7 +130,8 @@ class Rebase::Impl : StoreWorker {
   }
 
   Status settle_writes(SplitWrites& writes) {
-    Status done = writes.offer([&] { return repeat_winning_removals(); });
+    Status done = writes.offer([&] { return remove_reinserted(); });
+    if (done) done = writes.offer([&] { return repeat_winning_removals(); });
     std::ranges::sort(joining_.stale_parts, {}, [](const DeltaJoiner::StalePart& part) {
       return std::tie(part.counter, part.replica);
     });
@@ -212,6 +225,48 @@ class Rebase::Impl : StoreWorker {
       if (Status removed = remove_cells(store_, cell); !removed) return removed;
     }
     return Timetable(store_).forget(entry, false);
+  }
+
+  // ---- Elements that were removed here, and that a replica of 0.2.0 has inserted again ----
+
+  void note_removals(const Path& path, NodeIndex cell, const std::vector<Sequence>& known,
+                     const Reinsertions& reinserted) {
+    with_existing_sequence(tree_.node(cell), [&](const auto& sequence) {
+      sequence.removals().for_each_since(known, [&](ReplicaIndex, const SequenceRemoval& removal) {
+        Dot element = writers_.to_dot({removal.first().replica, removal.first().sequence});
+        for (std::uint64_t i = 0; i < removal.count; ++i, ++element.sequence) {
+          // Otherwise a rebase has removed it.
+          if (!reinserted.includes(element)) removed_[path].push_back(element);
+        }
+      });
+    });
+  }
+
+  Status remove_reinserted() {
+    const Reinsertions reinserted(store_);
+    for (const auto& [path, elements] : removed_) {
+      for (const Dot& element : elements) {
+        for (const Dot& copy : reinserted.copies_of(element)) {
+          const NodeIndex sequence = tree_.find(path);
+          if (sequence == no_node) continue;
+          REJOIN_TRY(remove_element(sequence, copy));
+        }
+      }
+    }
+    return {};
+  }
+
+  Status remove_element(NodeIndex sequence, const Dot& element) {
+    store_.writes.settle();
+    std::optional<std::size_t> index;
+    with_existing_sequence(tree_.node(sequence), [&](const auto& elements) {
+      const auto standing = elements.standing(writers_.to_element(element));
+      if (standing && standing->live) index = standing->live_before;
+    });
+    if (!index) return {};
+    REJOIN_TRY(store_.writes.check_writable(sequence));
+    store_.writes.sequence_remove(sequence, *index, 1);
+    return {};
   }
 
   // ---- Remove-wins sets ----
@@ -346,7 +401,8 @@ class Rebase::Impl : StoreWorker {
   Clock known_;              // to the upstream replica, with its retired ids
   std::set<Path> expiring_;  // entries that have both unsent writes and known parts
   std::vector<Origin> in_elements_;
-  std::vector<Path> set_elements_;  // of remove-wins sets
+  std::map<Path, std::vector<Dot>> removed_;  // by sequence
+  std::vector<Path> set_elements_;            // of remove-wins sets
   DeltaJoiner::Rebasing joining_;
   // Of the stale parts of counters that are not below maps alone.
   std::map<std::pair<Path, ReplicaId>, nlohmann::json> unplaced_amounts_;
