@@ -98,7 +98,7 @@ TEST_F(CoreSlowJoin, a_silent_member_does_not_delay_the_next_one) {
     w.crash("leaf");
     w.heal();
     w.cut("leaf", silent);
-    w.machine("leaf").options.overlay->neighbours = 1;
+    if (auto& overlay = w.machine("leaf").options.overlay) overlay->neighbours = 1;
     w.start("leaf");
     ASSERT_TRUE(has_neighbours_within(1, seconds(3))) << silent;
     EXPECT_THAT(w.core("leaf").neighbours(), ElementsAre(silent == "a" ? "b" : "a"));

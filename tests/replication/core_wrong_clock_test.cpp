@@ -54,8 +54,9 @@ class WrongClock : public ::testing::Test {
   void restart(const std::string& node, milliseconds error, milliseconds downtime = {},
                bool is_reboot = false) {
     w.core(node).tick(w.now_of(node));
-    w.machine(node).options.clock_record = w.core(node).take_clock_record(true);
-    if (is_reboot) w.machine(node).options.clock_record->monotonic_millis.reset();
+    std::optional<ClockRecord> record = w.core(node).take_clock_record(true);
+    if (record && is_reboot) record->monotonic_millis.reset();
+    w.machine(node).options.clock_record = record;
     w.crash(node);
     w.run_for(downtime);
     w.machine(node).clock_skew_millis = error.count();

@@ -121,14 +121,14 @@ ClockDoubt TrustedTime::doubt(bool has_peers) const {
   doubt.ahead = milliseconds(std::max<std::int64_t>(0, own_ - trusted_));
   doubt.steady_since += milliseconds(own_ + steady_from_);
   if (is_behind(has_peers)) {
-    doubt.behind = milliseconds(*reported_ - own_);
+    doubt.behind = milliseconds(ttl_origin(has_peers) - own_);
     if (!is_report_current_) doubt.behind.reset();
   }
   return doubt;
 }
 
 ClockBase TrustedTime::ttl_origin(bool has_peers) const {
-  return is_behind(has_peers) ? *reported_ : own_;
+  return reported_ && is_behind(has_peers) ? *reported_ : own_;
 }
 
 std::optional<ClockFlaw> TrustedTime::describe(const std::string& node, bool has_peers) const {
@@ -137,11 +137,12 @@ std::optional<ClockFlaw> TrustedTime::describe(const std::string& node, bool has
                      is_certain};
   };
   if (is_behind(has_peers)) {
+    const ClockBase reported = ttl_origin(has_peers);
     if (is_report_current_) {
-      return flaw(*reported_, " behind the time of its peers; relative TTLs count from their time",
+      return flaw(reported, " behind the time of its peers; relative TTLs count from their time",
                   leads(trusted_, own_));
     }
-    return flaw(*reported_,
+    return flaw(reported,
                 " behind the last time that its peers reported; it refuses relative TTLs until it "
                 "is corrected or a peer is reachable",
                 true);
