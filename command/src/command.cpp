@@ -29,7 +29,7 @@ void add_group(CLI::App& app, int& exit_code, const std::string& task,
 }
 
 int fail(const std::string& sentence) {
-  std::cerr << "rejoin: " << one_line(sentence) << std::endl;
+  std::cerr << "rejoin: " << one_line(sentence) << '\n';
   return exit_failed;
 }
 
