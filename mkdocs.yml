@@ -111,6 +111,7 @@ nav:
       - internals/sequence.md
       - internals/protocol.md
       - internals/replication.md
+      - internals/ownership.md
       - internals/fleets.md
       - internals/clocks.md
       - internals/attachments.md

@@ -25,6 +25,11 @@ interface SpacePage {
   totals: { awake: number; dormant: number } | null;
 }
 
+interface SpaceMenu {
+  spaces: string[];
+  hasMore: boolean;
+}
+
 interface PastEvent {
   event: string;
   time_ms: number;
@@ -38,6 +43,7 @@ interface Write {
   values?: unknown[];
   text?: string;
   total?: unknown;
+  replaced?: string[];
   count?: number;
 }
 interface Reason {
@@ -48,6 +54,13 @@ interface Reason {
   at?: number;
   count?: number;
   overwrote?: { value?: unknown; by: PastEvent | null }[];
+}
+interface Superseded {
+  path: string;
+  json: unknown;
+  by: PastEvent | null;
+  node?: string;
+  time_ms?: number;
 }
 interface Rival extends PastEvent, Write {
   node: string | null;
@@ -155,7 +168,7 @@ interface Answers {
     changes: { time_ms: number; name: string; what: string }[];
   };
   preview_revert: { redone: boolean; cells: number; changes: Change[]; kept: { path: string; reason: string }[] };
-  read: { results: ({ type: string; value: any } | null)[] };
+  read: { results: ({ type: string; value: any } | null)[]; token: string };
   remove_member: object;
   revert: object;
   search: { hits: SearchHit[] };
@@ -195,6 +208,6 @@ interface Answers {
   threads: { threads: ThreadLine[]; next: string | null };
   download: { data: string; size: number };
   whoami: { name: string; may: string; spaces: string[]; paths: string[] };
-  why: { reasons: Reason[] };
+  why: { reasons: Reason[]; superseded: Superseded[]; history: boolean };
   writers: { nodes: Record<string, string> };
 }

@@ -63,12 +63,15 @@ Status plan(Space& chat) {
 }
 
 Status run_step(Space& chat, const std::string& step, const std::string& worker) {
-  REJOIN_TRY_ASSIGN(const auto claimed, chat.transact<std::int64_t>([&](Transaction& t) {
-    return SessionRef(t, "s1").workflow().claim(step, {worker, now_ms(), now_ms() + 60'000});
+  std::int64_t attempt = 0;
+  REJOIN_TRY(chat.transact_exclusive([&](Transaction& t) -> Status {
+    WorkflowRef workflow = SessionRef(t, "s1").workflow();
+    REJOIN_TRY_ASSIGN(attempt, workflow.claim(step, {worker, now_ms(), now_ms() + 60'000}));
+    return {};
   }));
   const std::string outcome = step + " by " + worker;  // call the tool here, outside any callback
   return chat.transact([&](Transaction& t) {
-    return SessionRef(t, "s1").workflow().complete(step, worker, claimed.value, outcome);
+    return SessionRef(t, "s1").workflow().complete(step, worker, attempt, outcome);
   });
 }
 

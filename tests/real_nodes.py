@@ -10,7 +10,7 @@ import sys
 import time
 import unittest
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -38,6 +38,14 @@ def wait_until(holds: Callable[[], T], what: str = "the condition") -> T:
 
 def put(path: str, value: Any) -> dict[str, Any]:
     return {"op": "put", "path": path, "value": value}
+
+
+def reserved_address(running: ExitStack) -> str:
+    """A node can bind it too, and others cannot."""
+    reservation = running.enter_context(socket.socket())
+    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    reservation.bind(("127.0.0.1", 0))
+    return f"127.0.0.1:{reservation.getsockname()[1]}"
 
 
 class Node:

@@ -11,7 +11,9 @@
 
 #include "command.h"
 #include "encryption_flags.h"
+#include "host/superseded_scan.h"
 #include "rejoin/crdt/json.h"
+#include "rejoin/node/plain_text.h"
 #include "rejoin/node/encryption.h"
 #include "rejoin/node/time_text.h"
 #include "storage/inspect.h"
@@ -56,7 +58,8 @@ std::uint64_t total_writes(const Clock& clock) {
   return sum;
 }
 
-void print(const char* kind, const node::InspectedSpace& inspected, std::ostream& out) {
+void print(const char* kind, const node::InspectedSpace& inspected, std::ostream& out,
+           const std::vector<Superseded>& superseded = {}) {
   const node::StoredSpace& space = inspected.space;
   const Document& document = space.document;
   out << "\n"
@@ -76,6 +79,10 @@ void print(const char* kind, const node::InspectedSpace& inspected, std::ostream
   for (const auto& [replica, sequence] : document.clock()) {
     out << "    " << replica.to_string() << "  " << sequence << "\n";
   }
+  if (!superseded.empty()) out << "  superseded values\n";
+  for (const Superseded& lost : superseded) {
+    out << "    " << node::plain_text(lost.path.to_string() + " = " + lost.json) << "\n";
+  }
 }
 
 void print(const node::Inspection& store, std::ostream& out) {
@@ -89,12 +96,18 @@ void print(const node::Inspection& store, std::ostream& out) {
       << " free), write-ahead log " << size_text(store.write_ahead_bytes) << "\n";
 }
 
-json to_json(const node::InspectedSpace& inspected) {
+json to_json(const node::InspectedSpace& inspected, const std::vector<Superseded>& losers = {}) {
   const node::StoredSpace& space = inspected.space;
   const Document& document = space.document;
   json clock = json::object();
   for (const auto& [replica, sequence] : document.clock()) clock[replica.to_string()] = sequence;
+  json superseded = json::array();
+  for (const Superseded& lost : losers) {
+    superseded.push_back(
+        {{"path", lost.path.to_string()}, {"json", parse_json(lost.json).value_or({})}});
+  }
   return {{"name", space.name},
+          {"superseded", superseded},
           {"replica", space.replica.to_string()},
           {"hash", document.hash().to_string()},
           {"clock", clock},
@@ -128,9 +141,9 @@ Result<int> print_text(const std::string& directory) {
   const auto begin = [&](const node::Inspection& store) {
     if (!std::exchange(has_begun, true)) print(store, std::cout);
   };
-  const auto print_space = [&](const node::Inspection& store, const node::InspectedSpace& space) {
+  const auto print_space = [&](const node::Inspection& store, node::InspectedSpace& space) {
     begin(store);
-    print("space", space, std::cout);
+    print("space", space, std::cout, scan_superseded_values(space.space.document));
     return Status();
   };
   REJOIN_TRY_ASSIGN(const auto store, node::inspect_each(directory, print_space));
@@ -142,7 +155,7 @@ Result<int> print_text(const std::string& directory) {
 Result<int> print_json(const std::string& directory) {
   constexpr std::string_view list_begin = "\n  \"spaces\": [";
   std::size_t printed = 0;  // of the store's own text
-  const auto print_space = [&](const node::Inspection& store, const node::InspectedSpace& space) {
+  const auto print_space = [&](const node::Inspection& store, node::InspectedSpace& space) {
     if (printed == 0) {
       const std::string text = to_json(store).dump(2);
       printed = text.find(list_begin) + list_begin.size();
@@ -150,7 +163,7 @@ Result<int> print_json(const std::string& directory) {
     } else {
       std::cout << ',';
     }
-    std::istringstream lines(to_json(space).dump(2));
+    std::istringstream lines(to_json(space, scan_superseded_values(space.space.document)).dump(2));
     for (std::string line; std::getline(lines, line);) std::cout << "\n    " << line;
     return Status();
   };

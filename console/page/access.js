@@ -5,6 +5,10 @@ import { isWithin } from "./paths.js";
 /** @type {Answers["whoami"]} */
 export const me = { name: "", may: "read", spaces: [], paths: [] };
 
+/** @param {string} space */
+export const mayOpen = (space) =>
+  me.spaces.some((pattern) => (pattern.endsWith("*") ? space.startsWith(pattern.slice(0, -1)) : space === pattern));
+
 /** @param {string} path */
 export const mayRead = (path) => me.paths.some((above) => isWithin(path, above));
 

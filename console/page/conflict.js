@@ -1,10 +1,12 @@
 // Concurrent writes at one place: which rule decided, what was superseded, and choosing otherwise.
 import { mayWrite } from "./access.js";
 import { ask } from "./api.js";
-import { dialog, write } from "./dialog.js";
+import { stillEquals } from "./conditions.js";
+import { dialog, overwrite } from "./dialog.js";
 import { h } from "./dom.js";
+import { setCounter } from "./editors.js";
 import { same, tryParse } from "./json.js";
-import { cellOf, parentOf, pathText, stepsOf } from "./paths.js";
+import { cellOf, nameOf, parentOf, pathText, stepsOf } from "./paths.js";
 import { linkTo } from "./route.js";
 import { changeView, valueView, writeView } from "./values.js";
 import { badge, button, hint, link, row, some } from "./widgets.js";
@@ -19,10 +21,11 @@ const RULES = {
   add_wins: "add (or enable) wins",
   remove_wins: "remove (or disable) wins",
   write_survives: "a removal affects only the writes that it observed",
-  element_removed: "removing an element discards concurrent writes inside it",
+  element_removed: "the removal of an element wins; concurrent writes inside it become held writes",
   sum: "all increments count; a reset cancels only those that it observed",
   sequence: "all insertions are kept; for moves and marks, the last writer wins",
   tree: "the last move wins unless it creates a cycle; a removal wins",
+  type: "a name has one value, and a fixed order of types decides",
 };
 const ORDER = ["won", "lost", "merged", "replaced"];
 
@@ -39,7 +42,7 @@ export const contests = (forks) =>
 export async function readOutcomes(space, forks) {
   const paths = [...new Set(contests(forks).map(({ path }) => cellOf(path)))];
   if (paths.length === 0) return {};
-  const { results } = await ask("read", { space, paths });
+  const { results } = await ask("read", { space, paths: paths.map(nameOf) });
   return Object.fromEntries(paths.map((path, i) => [path, results[i]?.value]));
 }
 
@@ -74,8 +77,9 @@ function choiceOf(place, rival, now) {
       after: adds ? [...all, element] : others,
     };
   }
-  if (type === "counter" && puts) return { ops: [{ op: "put", path, value }], after: value };
+  if (type === "counter" && puts) return { ops: [{ path, ...setCounter(value) }], after: value };
   if (path !== place) return null;
+  if (type === "list" && Array.isArray(value)) return { ops: [{ op: "put", path, value }], after: value };
   if (rival.write.startsWith("remove")) return { ops: [{ op: "remove", path }], after: undefined };
   if (type.endsWith("flag")) return { ops: [{ op: "flag", path, on: value !== false }], after: value !== false };
   if (!type.endsWith("register")) return null;
@@ -84,14 +88,35 @@ function choiceOf(place, rival, now) {
   return { ops: [...clear, { op: "set", path, value }], after: type === "multi_register" ? [value] : value };
 }
 
-/** @param {string} space @param {string} place @param {Rival} rival @param {unknown} now */
-function chooser(space, place, rival, now) {
+/**
+ * The same among values of different types. The write must contain its whole value.
+ * @param {string} place @param {Rival} rival @param {unknown} now
+ */
+function choiceOfType(place, rival, now) {
+  const path = cellOf(rival.path);
+  const isWhole = rival.write === "put" && stepsOf(rival.path).at(-1)?.type !== "element";
+  const choice = isWhole && stepsOf(path).length === stepsOf(place).length ? choiceOf(rival.path, rival, now) : null;
+  return choice && { ...choice, ops: [{ op: "delete", path }, ...choice.ops] };
+}
+
+/** The type that a write gave a name, and its path below the name. @param {string} place @param {Rival} rival */
+function typeView(place, { path }) {
+  const depth = stepsOf(place).length;
+  const steps = stepsOf(cellOf(path));
+  return [
+    badge(stepsOf(path)[depth - 1].type),
+    " ",
+    steps.length > depth && [h("bdi", "key", pathText(path, place)), " "],
+  ];
+}
+
+/** @param {string} space @param {Conflict} conflict @param {Rival} rival @param {unknown} now */
+function chooser(space, { path: place, rule }, rival, now) {
   const path = cellOf(place);
-  const choice = choiceOf(place, rival, now);
+  const choice = (rule === "type" ? choiceOfType : choiceOf)(place, rival, now);
   if (choice && same(choice.after, now)) return h("span", "hint", "current value");
   if (!mayWrite(path)) return null;
   if (!choice) return rival.outcome === "lost" && link(linkTo("state", { path }), "Edit manually", "button small");
-  const unchanged = now === undefined ? { path, exists: false } : { path, equals: now };
   const confirm = () =>
     dialog(
       "Choose this outcome",
@@ -99,7 +124,10 @@ function chooser(space, place, rival, now) {
         changeView(pathText(path), { path, before: now, after: choice.after }),
         hint("This is a new write that replicates to all nodes. The earlier writes stay in the history."),
       ],
-      { label: "Choose", run: () => write(space, choice.ops, [unchanged], `chooses ${rival.event}`) },
+      {
+        label: "Choose",
+        run: () => overwrite(space, path, choice.ops, stillEquals(path, now), `chooses ${rival.event}`),
+      },
     );
   return button("Choose this", confirm, "small");
 }
@@ -108,7 +136,8 @@ function chooser(space, place, rival, now) {
  * @param {Scope} scope @param {Conflict} conflict @param {Fields} outcomes of readOutcomes()
  * @param {(rival: Rival) => Child} source where a write comes from
  */
-export function conflictView(scope, { path, rule, writes }, outcomes, source) {
+export function conflictView(scope, conflict, outcomes, source) {
+  const { path, rule, writes } = conflict;
   const cell = cellOf(path);
   const now = outcomes[cell];
   const rivals = writes.toSorted((a, b) => ORDER.indexOf(a.outcome) - ORDER.indexOf(b.outcome));
@@ -132,8 +161,8 @@ export function conflictView(scope, { path, rule, writes }, outcomes, source) {
             `rival ${rival.outcome}`,
             row(
               badge(outcomeText(rival.outcome), rival.outcome),
-              h("div", "grow", writeView(rival)),
-              cell in outcomes && chooser(scope.space, path, rival, now),
+              h("div", "grow", rule === "type" && typeView(path, rival), writeView(rival)),
+              cell in outcomes && chooser(scope.space, conflict, rival, now),
             ),
             byline(rival, cell),
             source(rival),

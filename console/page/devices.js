@@ -82,7 +82,7 @@ function cells({ name, state, since, age, lag, hub, reason, reportAge, held }) {
     h("bdi", "name", name),
     badge(state, look?.tone),
     [since, age && h("span", "hint", ` (${age})`)],
-    state === "behind" && counted(lag, "write"),
+    (state === "behind" || lag > 0) && counted(lag, "write"),
     hub && h("bdi", "", hub),
     notes.filter(Boolean).join("; "),
   ];

@@ -1,32 +1,36 @@
 // Each type as it reads, with the controls that change it by its own operations.
 import { mayWrite } from "./access.js";
-import { dialog, write } from "./dialog.js";
+import { isScalar } from "./children.js";
+import { stillEquals, unchangedSince } from "./conditions.js";
+import { dialog, overwrite, write } from "./dialog.js";
 import { fill, h } from "./dom.js";
-import { integerInput, nameInput, parentInput, scoreInput, textInput, valueInput } from "./inputs.js";
-import { kindOf, same } from "./json.js";
+import { integerInput, nameInput, numberInput, parentInput, textInput, valueInput } from "./inputs.js";
+import { isInteger, same } from "./json.js";
 import { childOf, pathText } from "./paths.js";
 import { elementView, placeOf, prose, valueView } from "./values.js";
 import { button, facts, field, hint, row, select, some } from "./widgets.js";
 
 /**
  * @import {Input} from "./inputs.js"
- * @typedef {{space: string, path: string, type: string, value: any, from: number, rights?: Fields}} Cell
+ * @typedef {{space: string, path: string, type: string, value: any, from: number, size: number, rights?: Fields}} Cell
  */
 
 /**
  * A button that asks for some values and writes what `ops` makes of them.
  * @param {Cell} cell @param {string} label @param {() => Input[]} ask
  * @param {(...values: any[]) => Fields[]} ops without the path
- * @param {Fields} [condition] that what was looked at is still so
+ * @param {() => Fields[]} [guard] conditions that hold while the value is as displayed
  */
-function action({ space, path }, label, ask, ops, condition) {
+function action({ space, path }, label, ask, ops, guard) {
   function open() {
     const inputs = ask();
+    const conditions = guard?.() ?? [];
     const run = () =>
-      write(
+      overwrite(
         space,
+        path,
         ops(...inputs.map((input) => input.read())).map((op) => ({ path, ...op })),
-        condition && [{ path, ...condition }],
+        conditions,
       );
     dialog(
       [`${label}: `, h("bdi", "", pathText(path))],
@@ -36,6 +40,15 @@ function action({ space, path }, label, ask, ops, condition) {
   }
   return mayWrite(path) && button(label, open, "small");
 }
+
+/** An enable flag that is off is not stored. @param {Cell} cell */
+const asDisplayed =
+  ({ path, type, value }) =>
+  () =>
+    stillEquals(path, type === "enable_flag" && !value ? undefined : value);
+
+/** @param {unknown} value */
+export const setCounter = (value) => ({ op: isInteger(value) ? "put" : "set_float", value });
 
 /** Shows something, and asks for nothing. @param {Child} element @returns {Input} */
 const shown = (element) => ({ element, read: () => undefined });
@@ -55,7 +68,7 @@ function register(cell) {
   return values.map((one) =>
     entry(
       valueView(one),
-      action(cell, "Edit", () => [valueInput(one), shown(warning)], ops, { equals: value }),
+      action(cell, "Edit", () => [valueInput(one), shown(warning)], ops, asDisplayed(cell)),
     ),
   );
 }
@@ -67,15 +80,16 @@ const counter = (cell) => [
     action(
       cell,
       "Add",
-      () => [integerInput("Amount (negative to subtract)", 1)],
+      () => [(cell.rights ? integerInput : numberInput)("Amount (negative to subtract)", 1)],
       (amount) => [{ op: "add", amount }],
     ),
     !cell.rights &&
       action(
         cell,
         "Set",
-        () => [integerInput("Value", cell.value)],
-        (value) => [{ op: "put", value }],
+        () => [numberInput("Value", cell.value)],
+        (value) => [setCounter(value)],
+        asDisplayed(cell),
       ),
   ),
   cell.rights &&
@@ -94,6 +108,7 @@ const flag = (cell) =>
       cell.value ? "Turn off" : "Turn on",
       () => [],
       () => [{ op: "flag", on: !cell.value }],
+      asDisplayed(cell),
     ),
   );
 
@@ -106,7 +121,7 @@ const text = (cell) =>
       "Edit",
       () => [textInput(cell.value)],
       (value) => [{ op: "put", value }],
-      { equals: cell.value },
+      asDisplayed(cell),
     ),
   );
 
@@ -152,7 +167,7 @@ function sortedSet(cell) {
         action(
           cell,
           "Increment",
-          () => [shown(valueView(member)), scoreInput("Amount (negative to subtract)", 1)],
+          () => [shown(valueView(member)), numberInput("Amount (negative to subtract)", 1)],
           (_, amount) => [{ op: "add_score", member, amount }],
         ),
         action(
@@ -167,7 +182,7 @@ function sortedSet(cell) {
       action(
         cell,
         "Set a score",
-        () => [valueInput(), scoreInput("Score", 0)],
+        () => [valueInput(), numberInput("Score", 0)],
         (member, score) => [{ op: "set_score", member, score }],
       ),
     ),
@@ -176,17 +191,9 @@ function sortedSet(cell) {
 
 /** @param {Cell} cell @param {unknown} value @param {number} index */
 function elementActions(cell, value, index) {
-  const isStillThere = { from: index, to: index + 1, equals: [value] };
-  const isMap = (/** @type {any} */ one) => kindOf(one) === "object" && !("$double" in one);
+  const isStillThere = () => [{ path: cell.path, from: index, to: index + 1, equals: [value] }];
   /** @param {unknown} next */
-  function replace(next) {
-    if (same(next, value)) return [];
-    if (isMap(value) && isMap(next)) return [{ op: "within", index, ops: [{ op: "import", json: next }] }];
-    return [
-      { op: "erase", index },
-      { op: "insert", index, value: next },
-    ];
-  }
+  const replace = (next) => (same(next, value) ? [] : [{ op: "replace", index, value: next }]);
   return [
     action(cell, "Edit", () => [valueInput(value)], replace, isStillThere),
     action(
@@ -245,7 +252,7 @@ function tree(cell) {
           "Edit",
           () => [valueInput(properties ?? {})],
           (json) => [{ op: "within_node", name, ops: [{ op: "import", json }] }],
-          { equals: cell.value },
+          asDisplayed(cell),
         ),
         action(
           cell,
@@ -279,7 +286,7 @@ function tree(cell) {
 /** @type {Type} */
 const REGISTER = { view: register, ask: valueInput, make: (value) => ({ op: "set", value }) };
 /** @type {Type} */
-const COUNTER = { view: counter, ask: () => integerInput("Value", 1), make: (amount) => ({ op: "add", amount }) };
+const COUNTER = { view: counter, ask: () => numberInput("Value", 1), make: (amount) => ({ op: "add", amount }) };
 /** @type {Type} */
 const FLAG = { view: flag, make: () => ({ op: "flag", on: true }) };
 /** @type {Type} */
@@ -302,20 +309,21 @@ const TYPES = {
   multi_register: REGISTER,
   max_register: REGISTER,
   min_register: REGISTER,
-  bounded_counter: COUNTER,
+  bounded_counter: { ...COUNTER, ask: () => integerInput("Value", 1) },
   tree: { view: tree, ask: () => nameInput("First node"), make: (name) => ({ op: "create_node", name }) },
 };
 
 /** @param {Cell} cell */
 export const editor = (cell) => TYPES[cell.type].view?.(cell);
 
-/** @param {Cell} cell */
-export const deleteButton = (cell) =>
+/** @param {Cell} cell @param {() => string} token of the read that is displayed */
+export const deleteButton = (cell, token) =>
   action(
     cell,
     "Delete",
     () => [shown(hint("This deletes the value and everything below it on all nodes."))],
-    () => [{ op: "remove" }],
+    () => [{ op: "delete" }],
+    isScalar(cell.type) ? asDisplayed(cell) : () => unchangedSince(cell, token()),
   );
 
 /** @param {string} space @param {string} map */

@@ -5,7 +5,7 @@ import { dialog } from "./dialog.js";
 import { fill, h, spelledOut, svg } from "./dom.js";
 import { keepsNumbers } from "./json.js";
 import { listenToKeys, showKeys } from "./keys.js";
-import { sessionOf, sessionPath } from "./paths.js";
+import { sessionOf, sessionPath, typedPath } from "./paths.js";
 import { linkTo, route } from "./route.js";
 import { findSpace } from "./spaces.js";
 import { badge, button, facts, select } from "./widgets.js";
@@ -62,15 +62,17 @@ function tabLink(view) {
   const { view: current, params } = route();
   const path = params.id === undefined ? params.path : sessionPath(params.id);
   if (!path || view === current || view === "cluster") return linkTo(view);
-  return linkTo(view, view === "sessions" ? { id: sessionOf(path) } : { path });
+  return linkTo(view, view === "sessions" ? { id: sessionOf(typedPath(path)) } : { path });
 }
 
-/** @param {string} node @param {string[]} spaces @param {boolean} hasMoreSpaces */
-export function frame(node, spaces, hasMoreSpaces) {
+/** @param {string} node */
+export function frame(node) {
   const tabs = Object.entries(ICONS).map(([name, d]) => ({ name, tab: h("a", "", icon(d), name) }));
-  const space = select(
-    "Space",
-    spaces.map((name) => [name]),
+  const space = select("Space", []);
+  const finder = h(
+    "button",
+    { class: "quiet", title: "Find a space", hidden: true, onclick: findSpace },
+    icon("M10 4a6 6 0 1 0 .01 0M15 15l5 5"),
   );
   space.onchange = () => location.assign(linkTo(route().view, { space: space.value }));
   const away = h(
@@ -100,12 +102,7 @@ export function frame(node, spaces, hasMoreSpaces) {
       ),
       me.may === "read" && badge("read-only", "warn"),
       h("label", "space", h("span", "hint wide", "Space"), space),
-      hasMoreSpaces &&
-        h(
-          "button",
-          { class: "quiet", title: "Find a space", onclick: findSpace },
-          icon("M10 4a6 6 0 1 0 .01 0M15 15l5 5"),
-        ),
+      finder,
       h(
         "button",
         { class: "quiet", title: "Switch between light and dark theme", onclick: switchTheme },
@@ -126,11 +123,15 @@ export function frame(node, spaces, hasMoreSpaces) {
   );
   listenToKeys();
 
-  function update() {
+  /** @param {SpaceMenu} menu */
+  function update({ spaces, hasMore }) {
     const { view, params } = route();
-    if (hasMoreSpaces && params.space && ![...space.options].some(({ value }) => value === params.space)) {
-      space.append(h("option", { value: params.space }, spelledOut(params.space)));
-    }
+    const names = new Set(hasMore && params.space ? [...spaces, params.space] : spaces);
+    fill(
+      space,
+      [...names].map((value) => h("option", { value }, spelledOut(value))),
+    );
+    finder.hidden = !hasMore;
     space.value = params.space ?? "";
     for (const { name, tab } of tabs) {
       tab.href = tabLink(name.toLowerCase());

@@ -65,9 +65,9 @@ export function integerInput(label, value) {
   return { element: field(label, input), read: () => fromText("number", input.value) };
 }
 
-/** @param {string} label @param {number} value @returns {Input} */
-export function scoreInput(label, value) {
-  const input = h("input", { value: String(value), required: true, inputmode: "decimal" });
+/** @param {string} label @param {unknown} value @returns {Input} */
+export function numberInput(label, value) {
+  const input = h("input", { value: JSON.stringify(value), required: true, inputmode: "decimal" });
   return { element: field(label, input), read: () => fromText("number", input.value) };
 }
 

@@ -24,6 +24,9 @@ export function tryParse(text) {
 /** @param {unknown} a @param {unknown} b */
 export const same = (a, b) => JSON.stringify(a) === JSON.stringify(b);
 
+/** 1.0 is not an integer. @param {unknown} value */
+export const isInteger = (value) => /^-?\d+$/.test(JSON.stringify(value));
+
 /** @param {any} value */
 export function kindOf(value) {
   if (value === null) return "null";

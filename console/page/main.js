@@ -1,9 +1,11 @@
 // Gets in, and shows the view that the address names.
 import { homePath, me } from "./access.js";
-import { ask, connection, hasToken, keepToken, Refusal, urlOf } from "./api.js";
+import { ask, connection, hasToken, keepToken, poll, Refusal, urlOf } from "./api.js";
 import { fill } from "./dom.js";
 import { applyTheme, frame } from "./frame.js";
+import { same } from "./json.js";
 import { explain } from "./panel.js";
+import { typedPath } from "./paths.js";
 import { linkHere, route } from "./route.js";
 import { empty } from "./widgets.js";
 
@@ -36,19 +38,20 @@ async function loadMenu() {
   return { spaces: [...new Set(spaces.map(({ name }) => name))], hasMore };
 }
 
-/** @param {string} node @param {Awaited<ReturnType<typeof loadMenu>>} menu */
-function run(node, { spaces, hasMore }) {
-  const { main, update } = frame(node, spaces, hasMore);
+/** @param {string} node @param {SpaceMenu} menu */
+function run(node, menu) {
+  const { main, update } = frame(node);
   /** @type {{key: string, life: AbortController, view?: View}} */
   let shown = { key: "", life: new AbortController() };
 
   async function show() {
     if (!main.isConnected || ticketInAddress()) return;
+    const { spaces } = menu;
     const space = route().params.space ?? (spaces.includes(DEFAULT_SPACE) ? DEFAULT_SPACE : spaces[0]);
     if (space !== route().params.space) history.replaceState(null, "", linkHere({ space }));
-    update();
+    update(menu);
     const { view: name, params } = route();
-    const path = params.path || homePath();
+    const path = typedPath(params.path || homePath());
     const key = JSON.stringify([name, space, path]);
     if (key === shown.key) return shown.view?.show(params);
 
@@ -68,9 +71,17 @@ function run(node, { spaces, hasMore }) {
     main.focus();
   }
 
+  async function refreshMenu() {
+    const before = menu;
+    menu = await loadMenu().catch(() => menu);
+    if (!same(before, menu)) await show();
+  }
+
+  const signedIn = new AbortController();
+  poll(signedIn.signal, refreshMenu);
   addEventListener("hashchange", show);
   addEventListener("written", show);
-  connection.addEventListener("unknown-token", () => shown.life.abort());
+  connection.addEventListener("unknown-token", () => [signedIn, shown.life].forEach((life) => life.abort()));
   show();
 }
 

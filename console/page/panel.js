@@ -1,9 +1,21 @@
 // A part of the page that is drawn from answers, and again when they change.
-import { me } from "./access.js";
+import { mayOpen, me } from "./access.js";
 import { Refusal } from "./api.js";
 import { fill, h } from "./dom.js";
-import { linkTo } from "./route.js";
+import { linkTo, route } from "./route.js";
 import { empty, link } from "./widgets.js";
+
+/** What the token can access instead. */
+function alternatives() {
+  const { view, params } = route();
+  if (mayOpen(params.space ?? "")) {
+    return ["Your token can access", me.paths.map((path) => [" ", link(linkTo("state", { path }), path)])];
+  }
+  return [
+    "Your token can access these spaces: ",
+    me.spaces.map((space, i) => [i > 0 && ", ", space.endsWith("*") ? space : link(linkTo(view, { space }), space)]),
+  ];
+}
 
 /** @param {unknown} error */
 export function explain(error) {
@@ -19,14 +31,7 @@ export function explain(error) {
       " for the space in the node's configuration, or open the console of a member that keeps it.",
     );
   }
-  if (error.status === 403) {
-    return empty(
-      "Access denied",
-      error.message,
-      ". Your token can access",
-      me.paths.map((path) => [" ", link(linkTo("state", { path }), path)]),
-    );
-  }
+  if (error.status === 403) return empty("Access denied", error.message, ". ", alternatives());
   if (error.status === 0) return empty("No response", "This view will load when the node is available again.");
   return empty("The request failed", error.message);
 }
@@ -61,8 +66,9 @@ export function redraw(element, content) {
  * node is away, what was drawn for this address stays.
  * @template T
  * @param {HTMLElement} element @param {() => Promise<T>} load @param {(data: T) => Child} draw
+ * @param {(data: T) => unknown} accept is called for each load that counts, and returns the part that is drawn
  */
-export function panel(element, load, draw) {
+export function panel(element, load, draw, accept = (data) => data) {
   let calls = 0;
   let drawn = { address: "", data: "" };
   return async () => {
@@ -73,7 +79,7 @@ export function panel(element, load, draw) {
       const data = await load();
       if (call !== calls) return;
       const before = drawn;
-      drawn = { address, data: JSON.stringify(data) };
+      drawn = { address, data: JSON.stringify(accept(data)) };
       if (before.data !== drawn.data || before.address !== address) redraw(element, draw(data));
     } catch (error) {
       if (call !== calls) return;

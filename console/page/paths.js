@@ -1,5 +1,25 @@
 // Paths as a node writes them (docs/concepts/data-types.md).
 
+const ELEMENT_ID = /^bytes:[0-9a-f]{32,}$/i;
+const TYPE_PREFIX = new RegExp(
+  "^(map|list|log|text|tree|element|(remove_wins_|sorted_)?set|(multi_|max_|min_)?register|" +
+    "(bounded_)?counter|(enable|disable)_flag):",
+);
+
+/** Escapes each colon, and each percent sign that begins no escape. @param {string} text */
+export const asNames = (text) => text.replace(/:|%(?![0-9a-f]{2})/gi, encodeURIComponent);
+
+/** A path as a person types it: a colon belongs to the name unless it follows a type. @param {string} text */
+export function typedPath(text) {
+  let isInCell = false;
+  return text.replace(/[^/]+/g, (step) => {
+    if (isInCell) return step; // the key of an element may contain a colon
+    const type = TYPE_PREFIX.exec(step)?.[0] ?? "";
+    isInCell = !["", "map:"].includes(type);
+    return type + asNames(step.slice(type.length));
+  });
+}
+
 /** @param {string} path */
 export function stepsOf(path) {
   const parts = path.split("/").slice(1, path === "/" ? 1 : undefined);
@@ -29,6 +49,12 @@ export const childOf = (path, type, name) =>
 /** @param {string} path */
 export const parentOf = (path) => stepsOf(path).at(-2)?.path ?? "/";
 
+/** Without the last step's type, which an empty name cannot omit. @param {string} path */
+export function nameOf(path) {
+  const name = stepsOf(path).at(-1)?.name;
+  return name && cellOf(path) === path ? childOf(parentOf(path), "", name) : path;
+}
+
 /** @param {string} path @param {string} above */
 export function isWithin(path, above) {
   const steps = stepsOf(path);
@@ -40,7 +66,12 @@ export const cellOf = (path) => stepsOf(path).find((step) => step.type && step.t
 
 /** For people: names alone, from below `above` on. @param {string} path */
 export function pathText(path, above = "/") {
-  const names = stepsOf(path).map((step) => step.name.replace(/^bytes:[0-9a-f]{32,}$/, "…"));
+  const steps = stepsOf(path);
+  // A counter's assigned number and a replaced element are stored one step below them.
+  const [last, parent] = [steps.at(-1), steps.at(-2)];
+  if (last?.type === "register" && (parent?.type === "counter" || (!last.name && ELEMENT_ID.test(parent?.name ?? ""))))
+    steps.pop();
+  const names = steps.map((step) => step.name.replace(ELEMENT_ID, "…"));
   return names.slice(Math.min(stepsOf(above).length, names.length - 1)).join(" / ") || "/";
 }
 

@@ -1,42 +1,36 @@
 // The view "state": a map's children, or one value with its editor and why it is so.
 import { mayWrite } from "./access.js";
 import { ask, follow, ifKnown } from "./api.js";
+import { childSummary, isScalar, loadChildren } from "./children.js";
+import { sizeQuery } from "./conditions.js";
 import { h } from "./dom.js";
 import { deleteButton, editor, offerNewChild } from "./editors.js";
-import { counted, moment } from "./format.js";
+import { moment } from "./format.js";
 import { panel } from "./panel.js";
-import { childOf, parentOf, pathText, stepsOf } from "./paths.js";
+import { childOf, nameOf, parentOf, pathText, stepsOf } from "./paths.js";
 import { placeHeader } from "./place.js";
 import { adjust, linkHere, linkTo, route } from "./route.js";
+import { supersededCard } from "./superseded.js";
 import { elementView, placeOf, valueView } from "./values.js";
 import { badge, button, card, empty, hint, link, row, some, table } from "./widgets.js";
 import { byline, learnWriters } from "./writers.js";
 
 const PAGE = 100;
 
-/** @param {string} type */
-const isScalar = (type) => /register|counter|flag/.test(type);
-
-/** @param {string} space @param {string} path */
-async function loadMap(space, path) {
-  const { prefix, after } = route().params;
-  const { children, more } = await ask("children", { space, path, prefix, after });
-  // Those of one name stay together.
-  const page = children
-    .filter(({ name }, i) => i < PAGE || name === children[PAGE - 1].name)
-    .map((child) => ({ ...child, path: childOf(path, child.type, child.name) }));
-  const paths = page.map((child) => ({
-    path: child.path,
-    as: child.type === "map" ? "type" : isScalar(child.type) ? "value" : "size",
-  }));
-  const results = paths.length > 0 ? (await ask("read", { space, paths })).results : [];
-  // A float counter is a map of its parts.
-  const isFloat = page.some(({ name, type }) => name === "rejoin.units" && type === "counter");
-  const total = isFloat ? (await ask("read", { space, paths: [{ path }] })).results[0]?.value : undefined;
+/** @param {Scope} scope */
+async function loadMap(scope) {
+  const { space, path } = scope;
+  const { prefix, after, superseded } = route().params;
+  const { children, more } = await loadChildren({ space, path, prefix, after }, PAGE);
+  // `why` examines the whole subtree, so it is sent unasked only if all of that is on this page.
+  const isSmall = !prefix && after === undefined && !more && children.every(({ type }) => isScalar(type));
+  const [why, nodes] =
+    isSmall || superseded ? await Promise.all([ifKnown(ask("why", { space, path })), learnWriters(scope)]) : [];
   return {
-    total: typeof total === "number" ? total : undefined,
-    children: page.map((child, i) => ({ ...child, value: results[i]?.value })),
-    more: more || children.length > page.length,
+    superseded: why === null ? [] : why?.superseded,
+    nodes,
+    children,
+    more,
   };
 }
 
@@ -45,27 +39,22 @@ async function loadValue(scope, type, from) {
   const { space, path } = scope;
   const isPaged = type === "list" || type === "log" || type === "sorted_set";
   /** @type {Fields[]} */
-  const paths = isPaged
-    ? [
-        { path, from, to: from + PAGE },
-        { path, as: "size" },
-      ]
-    : [{ path }];
+  const paths = [isPaged ? { path, from, to: from + PAGE } : { path }];
   if (type === "bounded_counter") paths.push({ path, as: "rights" });
   const [{ results }, why, nodes] = await Promise.all([
     ask("read", { space, paths }),
     ifKnown(ask("why", { space, path })),
     learnWriters(scope),
   ]);
-  const [value, second] = results.map((result) => result?.value);
+  const [value, rights] = results.map((result) => result?.value);
   const reasons = why?.reasons.filter(
     ({ at, count = 1 }) => !isPaged || at === undefined || (at + count > from && at < from + PAGE),
   );
   return {
     value: type === "enable_flag" ? Boolean(value) : value,
-    size: isPaged ? second : 0,
-    rights: isPaged ? undefined : second,
-    reasons,
+    rights,
+    reasons: why?.history ? reasons : undefined,
+    superseded: why?.superseded,
     nodes,
   };
 }
@@ -74,21 +63,23 @@ async function loadValue(scope, type, from) {
 async function load(scope) {
   const { space } = scope;
   const last = stepsOf(scope.path).at(-1);
-  const [found] = (await ask("read", { space, paths: [{ path: scope.path, as: "expiry" }] })).results;
+  const { results, token } = await ask("read", { space, paths: [{ path: nameOf(scope.path), as: "expiry" }] });
+  const [found] = results;
   // A flag that is off leaves nothing.
   const type = found?.type ?? (last?.type === "enable_flag" ? last.type : undefined);
   if (!type) return null;
   const path = last ? childOf(parentOf(scope.path), type, last.name) : "/";
   const from = Math.max(parseInt(route().params.from ?? "") || 0, 0);
-  const map = type === "map" ? await loadMap(space, path) : undefined;
+  const hasSize = last && !isScalar(type);
+  const size = hasSize ? (await ask("read", { space, paths: [sizeQuery(path, type)] })).results[0]?.value : 0;
+  const map = type === "map" ? await loadMap({ ...scope, path }) : undefined;
   const content = map ? undefined : await loadValue({ ...scope, path }, type, from);
   if (content && content.value === undefined) return null;
-  return { space, path, type, from, map, expiry: found?.value, value: undefined, ...content };
+  return { space, path, type, from, size, token, map, expiry: found?.value, value: undefined, ...content };
 }
 
 /** @param {Awaited<ReturnType<typeof loadMap>>} map */
-function mapView({ children, more, total }) {
-  if (total !== undefined) return row(badge("float counter"), valueView(total));
+function mapView({ children, more }) {
   if (children.length === 0) return hint(route().params.prefix ? "No names have this prefix." : "This map is empty.");
   return [
     table(
@@ -96,9 +87,7 @@ function mapView({ children, more, total }) {
       children.map(({ name, type, path, value }) => [
         link(linkTo("state", { path }), h("bdi", "", name || "(no name)"), "item name"),
         badge(type),
-        isScalar(type)
-          ? valueView(value)
-          : h("span", "hint", type === "map" ? "…" : counted(value ?? 0, type === "text" ? "character" : "item")),
+        childSummary({ type, value }),
       ]),
     ),
     row(
@@ -106,6 +95,12 @@ function mapView({ children, more, total }) {
       more && link(linkHere({ after: children.at(-1)?.name }), "Next page", "button"),
     ),
   ];
+}
+
+/** @param {Superseded[] | undefined} values undefined if they were not requested @param {string} path */
+function supersededInMap(values, path) {
+  if (!values) return row(link(linkHere({ superseded: "1" }), "Find superseded values", "button small"));
+  return (values.length > 0 || route().params.superseded) && supersededCard(values, path);
 }
 
 /** @param {Reason} reason @param {string} path */
@@ -163,6 +158,9 @@ export function mount(scope) {
   });
   prefix.onchange = () => adjust({ prefix: prefix.value || undefined, after: undefined });
 
+  // It changes with every write to the space, which must not redraw the view.
+  let token = "";
+
   const refresh = panel(
     body,
     () => load(scope),
@@ -181,9 +179,9 @@ export function mount(scope) {
       const { path, type, from } = cell;
       const head = [
         row(type, !!cell.expiry && badge(`expires ${moment(cell.expiry)}`, "warn")),
-        row(cell.map && adder, path !== "/" && deleteButton(cell)),
+        row(cell.map && adder, path !== "/" && deleteButton(cell, () => token)),
       ];
-      if (cell.map) return card(head, mapView(cell.map));
+      if (cell.map) return [card(head, mapView(cell.map)), supersededInMap(cell.map.superseded, path)];
       return h(
         "div",
         "halves",
@@ -195,8 +193,17 @@ export function mount(scope) {
             from + PAGE < cell.size && link(linkHere({ from: String(from + PAGE) }), "Next page", "button"),
           ),
         ),
-        card("Provenance", whyView(cell.reasons, path, type)),
+        h(
+          "div",
+          "stack",
+          !!cell.superseded?.length && supersededCard(cell.superseded, path),
+          card("Provenance", whyView(cell.reasons, path, type)),
+        ),
       );
+    },
+    (cell) => {
+      token = cell?.token ?? "";
+      return { ...cell, token: undefined };
     },
   );
   follow(scope, refresh);

@@ -1,11 +1,14 @@
 // One thread of a framework adapter. The node decodes it, and everything in its answer is text.
 import { ask, ifKnown } from "./api.js";
+import { approvalsIn, withDecisions } from "./approvals.js";
 import { h } from "./dom.js";
 import { moment } from "./format.js";
 import { panel } from "./panel.js";
 import { linkHere, route } from "./route.js";
-import { prose } from "./values.js";
-import { badge, card, empty, facts, link, row, some } from "./widgets.js";
+import { prose, valueView } from "./values.js";
+import { badge, card, empty, facts, hint, link, row, some } from "./widgets.js";
+
+/** @import {Approval} from "./approvals.js" */
 
 const PAGE = 50;
 const TEXT_BYTES = 65_536;
@@ -17,6 +20,17 @@ const callView = (call) =>
   h("div", "call", call.approval && [badge("approval", "warn"), " "], h("bdi", "name", call.name), " ", [
     prose(call.arguments),
   ]);
+
+/** @param {Approval} approval */
+const approvalView = ({ name, args, description, decisions }) =>
+  h(
+    "div",
+    "call stack tight",
+    h("div", "", badge("approval", "warn"), " ", h("bdi", "name", name)),
+    facts(Object.entries(args).map(([key, value]) => [h("bdi", "", key), valueView(value, 1)])),
+    description && hint(prose(description)),
+    decisions.length > 0 && hint(`Decisions: ${decisions.join(", ")}`),
+  );
 
 /** @param {ThreadMessage} message @param {ThreadMessage[]} page */
 function messageView(message, page) {
@@ -57,7 +71,11 @@ function details({ pending, branch, branches, state }) {
       row(h("span", "hint", moment(time_ms, true)), abandoned && badge("abandoned")),
     );
   return [
-    approvals.length > 0 && card("Pending approvals", approvals.map(callView)),
+    approvals.length > 0 &&
+      card(
+        "Pending approvals",
+        approvals.map((call) => approvalsIn(call)?.map(approvalView) ?? callView(call)),
+      ),
     calls.length > 0 && card("Calls without a result", calls.map(callView)),
     branches.some(({ id }) => id !== branch) && card("Branches", some(branches, branchLine, 10)),
     state.length > 0 && card("State", facts(state.map(({ name, text }) => [name, prose(text, "literal", 300)]))),
@@ -111,7 +129,9 @@ export function threadReader(space, path) {
       h(
         "aside",
         "stack",
-        notes.map((note) => h("p", "notice warn", prose(note))),
+        notes.map((note) =>
+          h("p", "notice warn", prose(thread.pending.some(approvalsIn) ? withDecisions(note) : note)),
+        ),
         details(thread),
       ),
     ];

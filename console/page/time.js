@@ -132,7 +132,7 @@ export function mount(scope) {
     const undone = undoneOf(events);
     return [
       events.length === 0
-        ? empty("No events at this path", "For a removed value, include its type: /users/register:ada.")
+        ? empty("No events at this path")
         : h(
             "a",
             { class: "item line name", href: linkHere({ at: undefined }), "aria-current": !route().params.at },

@@ -94,14 +94,15 @@ export function writeView(write) {
     case "put":
       if (type?.endsWith("register")) return valueView(write.value);
       if (type?.endsWith("flag")) return write.value === false ? "turned off" : "turned on";
-      if (type !== "element") return "created";
+      if (Array.isArray(write.value)) return valueView(write.value);
+      if (type !== "element") return type === "list" && write.replaced ? "replaced the array" : "created";
       if (above.endsWith("set")) return write.value === false ? "removed" : "added";
       return above === "tree" ? "placed" : "marked";
     case "insert":
       return write.values ? some(write.values, (one) => h("div", "", elementView(one)), 5) : valueView(write.text);
     case "add":
       if (above === "sorted_set") return ["incremented; this writer's running score is ", valueView(write.value)];
-      return ["incremented; this writer's total is ", valueView(write.total)];
+      return ["incremented; this writer's total is ", valueView(write.total ?? write.value)];
     case "erase":
       return `removed ${counted(write.count ?? 0, type === "text" ? "character" : "element")}`;
     case "remove":

@@ -26,6 +26,10 @@ bool is_list_of_turns(const NodeTree& tree, NodeIndex list) {
 
 }  // namespace
 
+bool holds_records(const Store& store, NodeIndex list) {
+  return is_list_of_turns(store.tree, list);
+}
+
 void hide_elements(const Store& store, NodeIndex list, std::vector<Value>& values,
                    std::size_t first) {
   if (!is_list_of_turns(store.tree, list)) return;

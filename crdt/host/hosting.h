@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -52,6 +53,9 @@ bool may_hold_rights(const Document& document);
 // The bounded counters in which an event or a delta has left a negative account since the last
 // call. Only these can have got a BoundedCounterView::debt().
 std::set<Path> take_overdrawn_counters(Document& document);
+// Those that may have received a request for rights since the last call and, with the value true,
+// those in which a decrement has left this replica less than a quarter of the others' rights.
+std::map<Path, bool> take_strained_counters(const Document& document);
 
 // Like Document::become(), but keeps exactly the ids that Document::inherit() has inherited. Ids of
 // the lineage that have written since then belong to another copy of the store.

@@ -5,6 +5,7 @@
 // may therefore change it, and needs exclusive access or a ReadGate.
 #pragma once
 
+#include <bitset>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -131,7 +132,8 @@ class Prefetch {
   // loads on demand, so that evictions and checkpoints cannot delay it for ever.
   static constexpr int rounds_max = 4;
 
-  // Requests the first evicted subtree on a path, or on each path that an event writes.
+  // Requests the first evicted subtree on a path, with all types of its names, or on each path that
+  // an event writes.
   void add(const Document& document, const Path& path);
   void add(const Document& document, const Event& event);
 
@@ -146,7 +148,7 @@ class Prefetch {
   Result<bool> install(const Document& document);
 
  private:
-  void add(const Document& document, std::span<const Step> steps);
+  void add(const Document& document, std::span<const Step> steps, bool of_all_types);
   Status read(bool may_wait);
 
   std::shared_ptr<CellSource> source_;
@@ -154,6 +156,7 @@ class Prefetch {
   std::size_t bytes_max_ = 0;
   std::size_t unit_bytes_max_ = 0;
   std::map<std::string, std::optional<StoredCells>> units_;  // by key
+  std::map<std::string, std::bitset<32>> maps_;              // with the types of their children
   Status outcome_;
 };
 

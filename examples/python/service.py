@@ -22,7 +22,14 @@ from langgraph.graph import END, START, MessagesState, StateGraph
 from langgraph.types import Command, interrupt
 
 import rejoin
-from rejoin.langgraph import RejoinSaver, ResumeRefused, amerge, auto_merge
+from rejoin.langgraph import (
+    RejoinSaver,
+    ResumeRefused,
+    amerge,
+    asend_message,
+    auto_merge,
+    recovering,
+)
 
 
 def model(state: MessagesState) -> dict[str, Any]:
@@ -41,7 +48,6 @@ builder = StateGraph(MessagesState).add_node(model).add_node(refund).add_edge(ST
 builder.add_conditional_edges(
     "model", lambda state: "refund" if "refund" in state["messages"][-1].content else END
 )
-REPEATABLE = {"model"}  # the graph nodes that have no side effects
 graphs: dict[str, Any] = {}
 
 
@@ -51,7 +57,8 @@ async def lifespan(_: FastAPI) -> AsyncIterator[None]:
         for tenant, token in json.loads(os.environ["TENANT_TOKENS"]).items():
             node = await clients.enter_async_context(rejoin.aio.connect(token=token))
             saver = RejoinSaver(await node.space(f"tenant-{tenant}", wait=1))
-            graphs[tenant] = auto_merge(builder.compile(checkpointer=saver), resume_once=True)
+            graphs[tenant] = auto_merge(builder.compile(checkpointer=saver), idempotent=["model"])
+            await clients.enter_async_context(recovering(graphs[tenant]))
         yield
 
 
@@ -68,18 +75,6 @@ def config_of(user: str, thread: str) -> dict[str, Any]:
 app = FastAPI(lifespan=lifespan)
 Graph = Annotated[Any, Depends(graph_of)]
 Config = Annotated[dict[str, Any], Depends(config_of)]
-
-
-async def run_turn(graph: Any, config: Any, message: HumanMessage) -> None:
-    await amerge(graph, config)
-    state = await graph.aget_state(config)
-    prompts = [m.id for m in state.values.get("messages", []) if m.type == "human"]
-    if message.id not in prompts:  # the turn has not begun
-        await graph.ainvoke({"messages": [message]}, config, durability="sync")
-    elif message.id == prompts[-1] and state.tasks and not state.interrupts:  # it stopped midway
-        if set(state.next) <= REPEATABLE:
-            await graph.checkpointer.atake_over(config)
-        await graph.ainvoke(None, config, durability="sync")
 
 
 @app.get("/{tenant}/{user}/threads")
@@ -103,7 +98,7 @@ async def conversation(graph: Graph, config: Config) -> dict[str, Any]:
 async def send(
     graph: Graph, config: Config, key: str, text: Annotated[str, Body(embed=True)]
 ) -> dict[str, Any]:
-    await run_turn(graph, config, HumanMessage(text, id=f"user:{key}"))
+    await asend_message(graph, config, HumanMessage(text, id=f"user:{key}"))
     return await conversation(graph, config)
 
 

@@ -46,6 +46,16 @@ std::string hashed_place(const Path& path) {
   return place;
 }
 
+// Tells whether a hashed place is at or below a name, whatever type the name had.
+auto is_below_name(const Path& path) {
+  std::vector<std::string> names;
+  for (const Path& typed : with_every_type(path)) names.push_back(hashed_place(typed));
+  return [names = std::move(names)](const std::string& place) {
+    return std::ranges::any_of(names,
+                               [&](const std::string& name) { return place.starts_with(name); });
+  };
+}
+
 // Keeps distant places, so that many writes to one subtree do not displace the record of another.
 void trim_places(Places& places) {
   while (places.size() > places_max) {
@@ -197,20 +207,21 @@ void collect_references(const Document& document, const Path& path, std::set<Ref
   const auto note = [&](std::string_view bytes) {
     find_references(bytes, [&](const Reference& found) { into.insert(found); });
   };
-  for (ValueScan scan(path); !scan.is_done();) scan.step(document, note);
+  for (const Path& typed : with_every_type(path)) {
+    for (ValueScan scan(typed); !scan.is_done();) scan.step(document, note);
+  }
 }
 
 std::optional<std::string> collect_former_references(const Document& document, const Path& path,
                                                      const std::string& from,
                                                      std::set<Reference>& into) {
-  const std::string erased = hashed_place(path);
+  const auto is_erased = is_below_name(path);
   const std::vector<Child> page =
       children_from(document.root().map(attachments_map), "", from, former_references_page);
   for (const Child& child : page) {
     const std::optional<Reference> reference = parse_file_name(child.name);
     if (!reference) continue;
-    if (std::ranges::any_of(recorded_places(document.root(), *reference),
-                            [&](const std::string& place) { return place.starts_with(erased); })) {
+    if (std::ranges::any_of(recorded_places(document.root(), *reference), is_erased)) {
       into.insert(*reference);
     }
   }
@@ -220,12 +231,11 @@ std::optional<std::string> collect_former_references(const Document& document, c
 
 Status mark_erased(Transaction& transaction, const std::set<Reference>& references,
                    const Path& path) {
-  const std::string erased = hashed_place(path);
+  const auto is_erased = is_below_name(path);
   for (const Reference& reference : references) {
     REJOIN_TRY(entry_in(transaction, reference).flag(erased_field).set(true));
-    REJOIN_TRY(change_places(transaction, reference, [&](Places& recorded) {
-      std::erase_if(recorded, [&](const std::string& place) { return place.starts_with(erased); });
-    }));
+    REJOIN_TRY(change_places(transaction, reference,
+                             [&](Places& recorded) { std::erase_if(recorded, is_erased); }));
   }
   return {};
 }

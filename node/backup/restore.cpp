@@ -280,7 +280,7 @@ Result<std::vector<RestoredSpace>> adopt_store(const std::string& folder, bool b
   for (StoredSpace& space : loaded) REJOIN_TRY(adopt(space));
   const auto is_system = [](const StoredSpace& space) { return is_system_space(space.name); };
   const std::shared_ptr<CellStore> store = storage->cell_store();
-  if (store && std::ranges::all_of(loaded, is_system)) {  // any others are loaded on demand
+  if (std::ranges::all_of(loaded, is_system)) {  // any others are loaded on demand
     REJOIN_TRY(sqlite::for_each_name(*store, [&](const std::string& name) -> Status {
       if (is_system_space(name)) return {};
       REJOIN_TRY_ASSIGN(auto space, store->load_space(name));

@@ -83,7 +83,9 @@ inline constexpr CounterField<CoreCounters> core_counter_fields[] = {
     {"rebases", &CoreCounters::rebases, "rejoin_rebases_total",
      "Times that a space was rebased after a long absence."},
     {"writes_held", &CoreCounters::writes_held, "rejoin_writes_held_total",
-     "Writes that a rebase could not merge, or that a repair replaced."},
+     "Writes that had no target in a merge or a rebase, or that a repair replaced."},
+    {"conflicts", &CoreCounters::conflicts, "rejoin_conflicts_total",
+     "Times that a merge left a name with a value that a concurrent write has superseded."},
     {"repairs", &CoreCounters::repairs, "rejoin_repairs_total",
      "Times that a space was replaced by a peer's state, because the two had diverged or the hubs "
      "had lost writes."},
@@ -91,6 +93,12 @@ inline constexpr CounterField<CoreCounters> core_counter_fields[] = {
      "Times that a space became dormant."},
     {"spaces_woken", &CoreCounters::spaces_woken, "rejoin_spaces_woken_total",
      "Times that a dormant space was loaded into memory."},
+    {"ownership_transfers", &CoreCounters::ownership_transfers, "rejoin_ownership_transfers_total",
+     "Times that this node passed on the ownership of a space, or took it over."},
+    {"owners_met", &CoreCounters::owners_met, "rejoin_owners_met_total",
+     "Times that a space turned out to have had two owners at once."},
+    {"nonexclusive_writes", &CoreCounters::nonexclusive_writes, "rejoin_nonexclusive_writes_total",
+     "Exclusive writes that ran under local rules, because the owner was unreachable."},
 };
 // A new counter is told by everybody, or does not compile.
 static_assert(std::size(core_counter_fields) == sizeof(CoreCounters) / sizeof(std::uint64_t));

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "host/names.h"
+
 namespace rejoin::node {
 
 bool is_below_maps(const Path& path) {
@@ -12,7 +14,7 @@ bool is_below_maps(const Path& path) {
 
 NamedPath NamedPath::of_any_type(const Path& path) {
   NamedPath named(path);
-  named.typed_ = path.is_root() || path.type() != Type::map || path.parent().type() != Type::map;
+  named.typed_ = !is_name(path);
   return named;
 }
 
@@ -29,30 +31,12 @@ Result<NamedPath> NamedPath::parse(std::string_view text) {
 }
 
 std::optional<Path> NamedPath::find(const Document& document) const {
-  if (path_.is_root()) return path_;
-  if (typed_) return document.exists(path_) ? std::optional(path_) : std::nullopt;
-  for (std::uint8_t number = 1; is_known_type(number); ++number) {
-    const auto type = static_cast<Type>(number);
-    if (type == Type::element) continue;
-    Path path = path_.parent().child(type, path_.steps().back().key);
-    if (document.exists(path)) return path;
-  }
-  return std::nullopt;
-}
-
-std::vector<Path> NamedPath::places() const {
-  if (typed_) return {path_};
-  std::vector<Path> places;
-  for (std::uint8_t number = 1; is_known_type(number); ++number) {
-    const auto type = static_cast<Type>(number);
-    if (type == Type::element) continue;
-    places.push_back(path_.parent().child(type, path_.steps().back().key));
-  }
-  return places;
+  if (!typed_ || path_.is_root()) return find_named(document, path_);
+  return document.exists(path_) ? std::optional(path_) : std::nullopt;
 }
 
 bool NamedPath::covers(const Path& path) const {
-  if (typed_) return path.starts_with(path_);
+  if (!is_name(path_)) return path.starts_with(path_);
   return path.depth() >= path_.depth() && path.starts_with(path_.parent()) &&
          path.steps()[path_.depth() - 1].key == path_.steps().back().key;
 }

@@ -324,6 +324,11 @@ Result<NodeOptions> read_options(const toml::table& table, ConfigReading& proble
   top.with_table("http", [&](auto& inner) { read_http(inner, options.http); });
   top.with_table("wss", [&](auto& inner) { read_wss(inner, options.wss); });
   top.with_table("redis", [&](auto& inner) { read_redis(inner, options.redis); });
+  top.with_table("exclusive", [&](auto& inner) {
+    inner.milliseconds("wait_ms", options.exclusive.wait);
+    inner.read("required", options.exclusive.required);
+    inner.read("local", options.exclusive.local);
+  });
   top.with_table("backup", [&](auto& inner) { read_backup(inner, options.backup); });
   top.with_table("encryption", [&](auto& inner) {
     inner.file("key_file", options.encryption.key_file);

@@ -313,6 +313,8 @@ Check check(const NodeOptions& options) {
     return Flaw{"compact_after_removals", "must be at least 0"};
   if (options.server_threads < 0 || options.server_threads > 256)
     return Flaw{"server_threads", "must be between 0 (automatic) and 256"};
+  if (options.exclusive.wait.count() < 1 || options.exclusive.wait > std::chrono::minutes(1))
+    return Flaw{"exclusive.wait_ms", "must be between 1 and 60000"};
   if (options.awake_spaces_max < 1) return Flaw{"awake_spaces_max", "must be at least 1"};
   if (options.sync_every.count() < 0 || options.sync_every > sync_every_max) {
     return Flaw{"sync_every", "must be between 0 (sync immediately) and one hour"};

@@ -134,66 +134,6 @@ Status Runtime::answer_requests(const std::string& space, const AnswerRule& rule
   return {};
 }
 
-void Runtime::stop_answering(const std::string& space, const Path& counter) {
-  const auto core = core_.move();
-  answers_.remove(space, counter);
-}
-
-Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path& counter,
-                                            std::int64_t amount,
-                                            const std::function<Status(Transaction&)>& write,
-                                            const std::string& author, const std::string& note,
-                                            std::chrono::milliseconds timeout) {
-  if (auto fits = check_counter_path(counter); !fits) return fits.error();
-  REJOIN_TRY_ASSIGN(const SpacePin awake, core_.pin(space));
-  Status allowed;
-  const Status read_counter = read(space, [&](const Document& document) {
-    allowed = check_decrement_(document.root(), counter);
-  });
-  if (!read_counter) return read_counter.error();
-  if (!allowed) return allowed.error();
-  const auto deadline = steady_now() + std::min(timeout, longest_wait);
-  // Rights belong to a replica id. One that was started again gets to keep its own by waiting.
-  if (auto kept = wait_for_rights(space, timeout); !kept) return kept.error();
-
-  PatientDecrement decrement(counter, amount);
-  decrement.write_with_it(write);
-  StateHash hash_at_step;
-  // The test runs on any thread that changes the core, so it loads nothing.
-  const auto needs_step = [&](const Core& core) {
-    const Document& document = core.document(space);
-    if (!has_evicted(document)) return decrement.needs_step(document);
-    return document.hash() != hash_at_step;
-  };
-  for (;;) {
-    auto until = deadline;
-    {
-      const auto core = core_.move(space);
-      if (core.is_closing()) return node_stopped();
-      if (!core->has_space(space)) return space_not_open(*core, space);
-      const auto commit = [&](const std::function<Status(Transaction&)>& change) {
-        return commit_for_caller(core, space, author, note, change);
-      };
-      std::optional<Result<Committed>> outcome;
-      const Status loaded = catch_load_error(
-          [&] { outcome = decrement.step(core->document(space), time_now().monotonic, commit); });
-      if (!loaded) return loaded.error();
-      hash_at_step = core->document(space).hash();
-      if (!outcome && steady_now() >= deadline) {
-        outcome = decrement.give_up(commit);
-      }
-      if (!outcome) core->sync_now();  // its request is to leave
-      core.publish(leaves_at_once(core->space_options(space).value_or(SpaceOptions())));
-      if (outcome) return *std::move(outcome);
-
-      until = std::min(deadline, std::chrono::steady_clock::time_point(decrement.look_again()));
-    }
-    if (wait_until(space, needs_step, until) == false && core_.ask(&Core::has_space, space)) {
-      return make_error(ErrorCode::closed, "the node stopped before the rights arrived", space);
-    }
-  }
-}
-
 std::optional<bool> Runtime::wait_until(const std::string& space, const Waits::Test& test,
                                         std::chrono::steady_clock::time_point deadline) {
   std::mutex mutex;
@@ -303,6 +243,7 @@ void Runtime::note_notices(const SharedCore::Mover& core, const std::vector<Noti
         answers_.changed(notice.space);
         if (core->is_awake(notice.space)) {
           add_carried_answers(*core, notice.space);
+          sharing_.changed(*core, notice.space);
           log_load_failure(notice.space, catch_load_error([&] {
                              add_handover_rules(core->document(notice.space), notice.space,
                                                 handovers_);
@@ -376,13 +317,21 @@ bool Runtime::answer_requests(const SharedCore::Mover& core) {
     return core->transact(space, "", answer_note, write, time_now());
   };
   std::vector<RightsAnswers::Answer> answers = answers_.run(*core, commit);
-  std::ranges::move(std::exchange(handovers_, {}).run(*core, commit), std::back_inserter(answers));
+  RightsAnswers of_this_round = std::exchange(handovers_, {});
+  std::ranges::move(of_this_round.run(*core, commit), std::back_inserter(answers));
+  const auto has_rule = [&](const std::string& space, const Path& counter) {
+    return answers_.has(space, counter) || of_this_round.has(space, counter);
+  };
+  std::ranges::move(sharing_.run(*core, std::cref(has_rule), std::cref(commit)),
+                    std::back_inserter(answers));
   for (const RightsAnswers::Answer& answer : answers) {
     const std::string where = answer.counter.to_string() + " in " + answer.space;
     if (answer.committed) {
-      log_.write({log_debug, "rights_given",
-                  "transferred " + std::to_string(answer.given) + " rights of " + where,
-                  answer.space});
+      if (answer.given > 0) {
+        log_.write({log_debug, "rights_given",
+                    "transferred " + std::to_string(answer.given) + " rights of " + where,
+                    answer.space});
+      }
       if (is_driven()) driver_->committed(answer.space, answer.committed->event);
       any = true;
     } else {

@@ -5,6 +5,7 @@
 //   runtime_callbacks.cpp  watches and asynchronous waits
 //   runtime_erasing.cpp erasure requests
 //   runtime_access.cpp  reads, transactions, and loading ahead of them
+//   runtime_ownership.cpp, runtime_rights.cpp  writes that wait for ownership or escrow rights
 //   runtime_spaces.cpp  waking, closing, repairing, dropping and deleting a space
 //   runtime_driven.cpp  the same runtime in the simulator, without those threads that do I/O
 //   shared_core.h       the core and its lock
@@ -36,7 +37,7 @@
 #include "base/backup_schedule.h"
 #include "base/space_observer.h"
 #include "core/core.h"
-#include "core/rights.h"
+#include "core/rights_sharing.h"
 #include "engine/attachments/node_attachments.h"
 #include "engine/callbacks/callback_threads.h"
 #include "engine/callbacks/waits.h"
@@ -108,12 +109,14 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Status open_space(const std::string& name, SpaceOptions options);
   enum class Publish : std::uint8_t { now, at_flush };
   using Write = std::function<Status(Transaction&)>;
+  // Before `write` runs, `*is_owner` is set to whether it may be exclusive.
   Result<Committed> transact(const std::string& space, const std::string& author,
                              const std::string& note, const Write& write,
-                             Publish when = Publish::now);
+                             Publish when = Publish::now, bool* is_owner = nullptr);
   // The same under the node's lock, for a `write` that uses the core.
   Result<Committed> transact_in_core(const std::string& space, const std::string& author,
-                                     const std::string& note, const Write& write);
+                                     const std::string& note, const Write& write,
+                                     bool* is_owner = nullptr);
   void flush() { core_.collect_now(); }
   Result<Committed> write_defaults(const std::string& space,
                                    const std::function<Status(Transaction&)>& write);
@@ -123,7 +126,10 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
                                      const std::string& author, const std::string& note,
                                      std::chrono::milliseconds timeout);
   Status answer_requests(const std::string& space, const AnswerRule& rule);
-  void stop_answering(const std::string& space, const Path& counter);
+  RightsFetch rights_fetch(const std::string& space, const Path& counter, std::int64_t amount,
+                           std::chrono::milliseconds timeout);
+  Status fetch_rights(const std::string& space, const Path& counter, std::int64_t amount,
+                      std::chrono::milliseconds timeout);
   Status read(const std::string& space, const std::function<void(const Document&)>& look);
   Clock clock_of(const std::string& space) const;
   bool may_load(const std::string& space) const;  // Space::has_evicted()
@@ -138,6 +144,11 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Cancel wait_then(const std::string& space, const WaitCondition& condition,
                    std::chrono::milliseconds timeout, std::function<void(Status)> done);
   Cancel watch(const std::string& space, NamedPath path, Watches::OnChange on_change);
+
+  Result<Cancel> want_ownership(const std::string& space);
+  Status wait_for_ownership(const std::string& space);  // after that
+  Cancel request_ownership(const std::string& space, std::function<void(Status)> done);
+  Status reclaim_ownership(const std::string& space);
 
   struct EraseCommit {
     Committed committed;
@@ -228,6 +239,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
                          std::chrono::milliseconds timeout,
                          const std::function<std::string()>& explain);
   Status wait_for_rights(const std::string& space, std::chrono::milliseconds timeout);
+  PatientDecrement::Options decrement_options(const std::string& space) const;
   Result<bool> admit_write(const std::string& space);
   Result<SpacePin> renew_lease(const std::string& space, Core::Access access);
   Result<SpacePin> publish_changes(const std::string& space);  // SpaceObserver::Pin
@@ -304,6 +316,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
 
   // Under the core's lock.
   RightsAnswers answers_;
+  RightsSharing sharing_;
   RightsAnswers handovers_;         // rules that last until the next answer_requests()
   std::set<std::string> observed_;  // spaces whose changed paths the observer needs
   bool has_started_ = false;

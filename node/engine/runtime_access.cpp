@@ -76,11 +76,13 @@ Result<bool> Runtime::admit_write(const std::string& space) {
 }
 
 Result<Committed> Runtime::transact(const std::string& space, const std::string& author,
-                                    const std::string& note, const Write& write, Publish when) {
-  if (is_system_space(space)) return transact_in_core(space, author, note, write);
+                                    const std::string& note, const Write& write, Publish when,
+                                    bool* is_owner) {
+  if (is_system_space(space)) return transact_in_core(space, author, note, write, is_owner);
   if (just_started_.load(std::memory_order_relaxed)) wait_for_own_id(space);
   REJOIN_TRY_ASSIGN(const bool has_room, admit_write(space));
-  if (!has_room) return transact_in_core(space, author, note, write);  // it may only remove
+  // It may only remove.
+  if (!has_room) return transact_in_core(space, author, note, write, is_owner);
   for (SpacePin renewed;;) {
     if (SpaceTable::Entry lent = core_.spaces().find(space)) {
       SharedSpace& shared = *lent;
@@ -90,6 +92,7 @@ Result<Committed> Runtime::transact(const std::string& space, const std::string&
       const Now now = time_now();
       if (Lease& lease = use.lease(); lease.permits_writes(now)) {
         lease.note_use();
+        if (is_owner != nullptr) *is_owner = lease.is_owner();
         // Entries expire before the transaction begins, and that cannot be repeated.
         if (NoDiskWaits::is_active() && shared.has_evicted() && is_behind_time(*lease.document())) {
           return NoDiskWaits::refuse();
@@ -113,7 +116,8 @@ Result<Committed> Runtime::transact(const std::string& space, const std::string&
 }
 
 Result<Committed> Runtime::transact_in_core(const std::string& space, const std::string& author,
-                                            const std::string& note, const Write& write) {
+                                            const std::string& note, const Write& write,
+                                            bool* is_owner) {
   if (just_started_.load(std::memory_order_relaxed)) wait_for_own_id(space);
   SpacePin awake;
   if (!core_.ask(&Core::note_use, space) && !core_.is_closing()) {
@@ -123,6 +127,11 @@ Result<Committed> Runtime::transact_in_core(const std::string& space, const std:
   if (core.is_closing()) return node_stopped();
   const std::optional<SpaceOptions> options = core->space_options(space);
   if (!options) return space_not_open(*core, space);
+  if (is_owner != nullptr) {
+    REJOIN_TRY(core.wake(space));
+    const std::optional<Status> owned = core->owns(space);
+    *is_owner = owned && owned->ok();
+  }
   auto committed = commit_for_caller(core, space, author, note, write);
   if (committed && committed->event) core.publish(leaves_at_once(*options));
   return committed;

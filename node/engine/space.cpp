@@ -11,22 +11,8 @@
 #include "rejoin/crdt/excerpt.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/name_mark.h"
-#include "rejoin/crdt/types/float_counter.h"
 
 namespace rejoin::node {
-namespace {
-
-// A float counter that a Redis client writes is a map and a register of the same name.
-std::optional<Path> other_half_of_float(const Document& document, const Path& path) {
-  if (path.is_root() || path.parent().type() != Type::map) return std::nullopt;
-  if (path.type() != Type::map && path.type() != Type::reg) return std::nullopt;
-  const Path parts = path.parent().child(Type::map, path.steps().back().key);
-  const Path total = path.parent().child(Type::reg, path.steps().back().key);
-  if (!document.exists(total) || !is_float_counter(document.root().at(parts))) return std::nullopt;
-  return path == parts ? total : parts;
-}
-
-}  // namespace
 
 // ---- Receipt ----
 
@@ -215,10 +201,6 @@ Result<Subscription> Space::watch_text(std::string_view text,
 }
 
 Result<Space::Erase> Space::erase(const Path& path, CommitOptions options) {
-  std::optional<Path> half;
-  REJOIN_TRY(
-      runtime_->read(name_, [&](const Document& now) { half = other_half_of_float(now, path); }));
-  if (half) REJOIN_TRY(runtime_->erase(*this, *half, options.author, options.note));
   auto erased = runtime_->erase(*this, path, options.author, options.note);
   if (!erased) return erased.error();
   return Erase{receipt_of(std::move(erased->committed)), std::move(erased->id)};
@@ -249,7 +231,17 @@ Status Space::answer_requests(const Path& counter, std::int64_t keep) {
   return runtime_->answer_requests(name_, {counter, keep});
 }
 
-void Space::stop_answering(const Path& counter) { runtime_->stop_answering(name_, counter); }
+void Space::stop_answering(const Path& counter) { (void)answer_requests(counter, INT64_MAX); }
+
+Status Space::fetch_rights(const Path& counter, std::int64_t amount,
+                           std::chrono::milliseconds timeout) {
+  return runtime_->fetch_rights(name_, counter, amount, timeout);
+}
+
+RightsFetch Space::rights_fetch(const Path& counter, std::int64_t amount,
+                                std::chrono::milliseconds timeout) {
+  return runtime_->rights_fetch(name_, counter, amount, timeout);
+}
 
 Result<Receipt> Space::decrement_or_ask(const Path& counter, std::int64_t amount,
                                         std::chrono::milliseconds timeout, CommitOptions options) {

@@ -223,6 +223,9 @@ Result<SpaceHistory::Preview> SpaceHistory::preview_revert(const Dot& event,
   std::set<Path> paths;  // sets and trees are shown whole
   for (Path path : places_to_revert(*found->event)) {
     while (!is_below_maps(path)) path = path.parent();
+    const bool is_part = path.type() == Type::counter && path.depth() > 1 &&
+                         is_system_name(path.steps().back().key.contents());
+    if (is_part) path = path.parent();  // of a float counter
     if (!is_hidden(path.steps())) paths.insert(std::move(path));
   }
   Preview preview;
@@ -312,13 +315,13 @@ Result<Space::Revert> Space::revert(const Dot& event, CommitOptions options) {
 
 Result<Space::Revert> Space::undo(CommitOptions options, const Path& path) {
   return without_direction(run_patiently(*this, *runtime_, [&](auto& past) {
-    return past.step(false, {&path, 1}, options, {});
+    return past.step(false, with_every_type(path), options, {});
   }));
 }
 
 Result<Space::Revert> Space::redo(CommitOptions options, const Path& path) {
   return without_direction(run_patiently(*this, *runtime_, [&](auto& past) {
-    return past.step(true, {&path, 1}, options, {});
+    return past.step(true, with_every_type(path), options, {});
   }));
 }
 

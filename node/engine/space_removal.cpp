@@ -47,7 +47,7 @@ class StepwiseRemoval {
         const std::string from = last ? last->name : "";
         children = children_from(document.root().at(map), "", from, children_per_commit);
       });
-      std::erase_if(children, [&](const Child& child) { return child <= last; });
+      std::erase_if(children, [&](const Child& child) { return last && child.name <= last->name; });
       if (children.empty()) return {};
       last = children.back();
       std::vector<Path> paths;

@@ -5,6 +5,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "host/names.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/node/time_text.h"
@@ -64,6 +65,10 @@ class WritesByDot {
 
 std::optional<Value> value_of(WritesByDot& writes, const EventPtr& event, const Dot& dot) {
   for (const Written& write : writes.of(event, dot.sequence, dot.sequence)) {
+    if (write.kind == Written::Kind::put && write.path.parent().type() == Type::counter) {
+      // A float counter is assigned in parts, which follow this one.
+      return as_values(writes_between(*event, dot.sequence, event->last())).front().values.front();
+    }
     if (write.kind == Written::Kind::put) return write.values.front();
     if (write.kind == Written::Kind::add) return write.total_value();
   }
@@ -240,11 +245,13 @@ Result<std::vector<PastEvent>> past_of(const Archive& archive, const std::string
   if (start && query.until && !query.until->includes(start->clock)) {
     return left(space, *start, "this version depends on writes from");
   }
-  auto status = for_each_touching(archive, space, {&place, 1}, true, [&](const EventPtr& event) {
+  const std::vector<Path> places = with_every_type(place);
+  auto status = for_each_touching(archive, space, places, true, [&](const EventPtr& event) {
     if (query.until && !query.until->includes(event->id())) return true;
     PastEvent entry{event, {}};
-    for (Written& write : writes_near(*event, place)) {
-      if (concerns(write, place)) entry.writes.push_back(std::move(write));
+    for (Written& write : as_values(writes_near(*event, places))) {
+      const auto is_concerned = [&](const Path& typed) { return concerns(write, typed); };
+      if (std::ranges::any_of(places, is_concerned)) entry.writes.push_back(std::move(write));
     }
     if (!entry.writes.empty()) past.push_back(std::move(entry));
     return past.size() < query.limit;
@@ -329,7 +336,8 @@ Result<Document> state_at(const Archive& archive, const std::string& space, cons
   if (start && !version.includes(start->clock)) {
     return left(space, *start, "this version depends on writes from");
   }
-  auto ground = archive.ground(space, {&place, 1}, version);
+  const std::vector<Path> places = with_every_type(place);
+  auto ground = archive.ground(space, places, version);
   if (!ground.ok()) return std::move(ground).error();
   auto gap = first_gap(archive, space, ground->clock, &version);
   if (!gap.ok()) return std::move(gap).error();
@@ -338,10 +346,10 @@ Result<Document> state_at(const Archive& archive, const std::string& space, cons
                                       gap_words + "; query a member that has them");
   }
   auto status = for_each_touching(
-      archive, space, {&place, 1}, false,
+      archive, space, places, false,
       [&](const EventPtr& event) {
         const bool is_news = !ground->clock.includes(event->id());
-        if (is_news && version.includes(event->id())) ground->document.replay(*event, place);
+        if (is_news && version.includes(event->id())) ground->document.replay_at(*event, places);
         return true;
       },
       ground->chunk);
@@ -494,8 +502,9 @@ Result<std::vector<Difference>> differences(const Document& before, const Docume
   std::map<std::string, std::string> sides[2];
   for (const auto& [document, leaves] :
        {std::pair{&before, &sides[0]}, std::pair{&after, &sides[1]}}) {
-    if (!document->exists(place)) continue;
-    auto json = to_json(*document, place);
+    const std::optional<Path> found = find_named(*document, place);
+    if (!found) continue;
+    auto json = to_json(*document, *found);
     if (!json.ok()) return std::move(json).error();
     flatten(*json, "", *leaves);
   }

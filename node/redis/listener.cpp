@@ -27,7 +27,7 @@ Listener::Listener(Server& server)
     : config_(server.options().redis),
       credentials_(server.credentials()),
       instance_(std::make_unique<Instance>(server.node(), server.options(), server.tokens(),
-                                           server.fill_check())) {}
+                                           server.fill_check(), is_stopping_)) {}
 
 Listener::~Listener() { close(); }
 

@@ -31,7 +31,7 @@ class EarlierStore {
     for (const StoredSpace& space : spaces) {
       if (!is_system_space(space.name)) loaded_[space.name] = space.document.clock_with_retired();
     }
-    if (!loaded_.empty() || !storage_->cell_store()) return {};
+    if (!loaded_.empty()) return {};
     REJOIN_TRY_ASSIGN(catalog_, CatalogRepair::open(*storage_, cache));
     return {};
   }

@@ -30,6 +30,7 @@ void Node::drain(const std::function<bool()>& is_cancelled) {
     }
   };
   const NodeOptions& options = runtime_->options();
+  if (redis_) redis_->stop_long_scripts();
   runtime_->readiness().begin_stop();
   server_->begin_stop();
   wait_until(steady_now() + options.shutdown_delay, [] { return false; });

@@ -127,6 +127,7 @@ Server& Node::server() const {
 }
 
 void Node::stop() {
+  if (redis_) redis_->stop_long_scripts();
   // A callback that runs meanwhile may destroy this Node.
   const RuntimePointer runtime = runtime_;
   runtime->stop([this] {

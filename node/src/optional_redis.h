@@ -17,6 +17,7 @@ class redis::Listener {
                       "this node was built without the Redis listener (REJOIN_REDIS)",
                       "redis.listen");
   }
+  static void stop_long_scripts() {}
   static bool drain() { return true; }
   static void close() {}
 };

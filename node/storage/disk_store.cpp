@@ -261,8 +261,9 @@ Status DiskStore::load_lazily(ScanVisitor& visitor, bool always_verifies) {
   const bool verifies = always_verifies || is_small() || may_be_inconsistent_copy();
   const auto found = read(visitor, verifies ? Scan::everything : Scan::without_cells);
   if (!found) return found.error();
-  // The migration may have failed. A catalog needs the indexes of the present format.
-  if (format_ < (spaces_.contains(catalog_space) ? format_version : first_paged_version)) return {};
+  // The migration may have failed. A catalog needs the indexes.
+  const bool has_catalog = spaces_.contains(catalog_space);
+  if (format_ < (has_catalog ? first_indexed_version : first_paged_version)) return {};
   auto reader = open_reader(*found);
   if (!reader) return std::move(reader).error();
   reader_ = *std::move(reader);
@@ -595,7 +596,7 @@ Status DiskStore::write(const PersistBatch& batch) {
   const bool drops_space = !std::ranges::all_of(batch.dropped, is_auxiliary_name);
   end_snapshot(drops_space || is_snapshot_overdue());
   if (damage_) return *damage_;
-  if (format_ != format_version && adds_catalog(batch)) REJOIN_TRY(migrate());
+  if (format_ < first_indexed_version && adds_catalog(batch)) REJOIN_TRY(migrate());
   if (auto known = check(batch); !known.ok()) return known;
   auto status = append(batch);
   const bool is_full = !status.ok() && status.error().code == ErrorCode::disk_full;

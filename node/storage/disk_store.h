@@ -96,7 +96,7 @@ class DiskStore {
   Result<FoundCommits> read(ScanVisitor& visitor, Scan what);
   Result<std::shared_ptr<CellReader>> open_reader(const FoundCommits& found) const;
   // Whether the reader knows which spaces exist, instead of `spaces_`.
-  bool looks_up_names() const { return reader_ && format_ == format_version; }
+  bool looks_up_names() const { return reader_ && format_ >= first_indexed_version; }
   bool may_be_inconsistent_copy() const;
   Status append(const PersistBatch& batch);
   Status judge(const FoundCommits& found);

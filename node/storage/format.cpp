@@ -65,7 +65,7 @@ std::vector<const char*> schema_of(std::int64_t format) {
         "CREATE TABLE cells(space INTEGER, key BLOB, checksum INTEGER, bytes BLOB, "
         "PRIMARY KEY(space, key)) WITHOUT ROWID");
   }
-  if (format >= format_version) {
+  if (format >= first_indexed_version) {
     schema.insert(schema.end(), table_indexes.begin(), table_indexes.end());
   }
   return schema;

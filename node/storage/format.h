@@ -24,7 +24,7 @@
 namespace rejoin::node::sqlite {
 
 inline constexpr std::int64_t application_id = 0x524A4E31;  // "RJN1": in the file's header
-inline constexpr std::int64_t format_version = 6;           // SQLite's user_version
+inline constexpr std::int64_t format_version = 7;           // SQLite's user_version
 inline constexpr std::int64_t oldest_format_version = 1;    // without retired replica ids
 // No release will ever write a higher number, so that is damage. SQLite's header has no checksum.
 inline constexpr std::int64_t format_version_max = 255;
@@ -34,9 +34,10 @@ inline constexpr std::int64_t last_version_with_log = 2;
 // Up to this one each cell was a row.
 inline constexpr std::int64_t last_version_without_blocks = 3;
 // In format 4, blocks did not record where they end, and there were no index cells.
-// From this one on, cells can be read on demand and updated in place. Format 6 adds
-// `table_indexes`.
+// From this one on, cells can be read on demand and updated in place.
 inline constexpr std::int64_t first_paged_version = 5;
+// It adds `table_indexes`. In format 7, the cell of a list can hold a record of assignments.
+inline constexpr std::int64_t first_indexed_version = 6;
 
 constexpr bool has_blocks(std::int64_t format) { return format > last_version_without_blocks; }
 

@@ -78,9 +78,7 @@ Result<std::vector<StoredSpace>> SqliteStorage::load_paged(
   return spaces;
 }
 
-std::shared_ptr<CellStore> SqliteStorage::cell_store() const {
-  return impl_->store->cell_reader() ? impl_->opener : nullptr;
-}
+std::shared_ptr<CellStore> SqliteStorage::cell_store() const { return impl_->opener; }
 
 Status SqliteStorage::write(const PersistBatch& batch) { return impl_->store->write(batch); }
 

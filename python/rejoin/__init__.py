@@ -4,9 +4,9 @@ from rejoin import aio
 from rejoin._data.agents import Budget, Claim, Session
 from rejoin._data.attachments import Attachments, AttachmentStatus
 from rejoin._data.cells import BoundedCounter, Counter, Flag, FloatCounter, Register, Rights, Set
-from rejoin._data.commit import Kept, Receipt, Reverted, Safety
+from rejoin._data.commit import Exclusivity, Kept, Receipt, Reverted, Safety
 from rejoin._data.containers import Place
-from rejoin._data.history import MISSING, Difference, Event, Reason, Version
+from rejoin._data.history import MISSING, Difference, Event, Reason, Superseded, Version
 from rejoin._data.paths import escape, path
 from rejoin._data.ref import Ref
 from rejoin._data.search import Hit, Hits, Index, embedding
@@ -34,6 +34,7 @@ from rejoin.errors import (
     NotFound,
     OutcomeUnknown,
     OutOfRange,
+    OutOfReach,
     Timeout,
     Unauthorized,
     Unavailable,
@@ -64,6 +65,7 @@ __all__ = [
     "Difference",
     "Error",
     "Event",
+    "Exclusivity",
     "Expired",
     "Flag",
     "FloatCounter",
@@ -80,6 +82,7 @@ __all__ = [
     "Node",
     "NotFound",
     "OutOfRange",
+    "OutOfReach",
     "OutcomeUnknown",
     "Place",
     "Reason",
@@ -95,6 +98,7 @@ __all__ = [
     "Space",
     "Span",
     "Steps",
+    "Superseded",
     "Sync",
     "Text",
     "Timeout",

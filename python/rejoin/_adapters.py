@@ -1,4 +1,4 @@
-"""What the frameworks' adapters check before they begin."""
+"""What the frameworks' adapters share, and what they check before they begin."""
 
 import re
 from collections.abc import Iterator
@@ -11,13 +11,19 @@ from rejoin._offload import offload_large_values
 from rejoin._space import AsyncSpace, Space
 from rejoin.errors import InvalidArgument, WrongType
 
-# The adapters use private interfaces of these packages, which any minor release may change. Each
-# range includes its first version and excludes its second, as in pyproject.toml.
+# The adapters use private interfaces of these packages. Each range includes its first version and
+# excludes its second, as in pyproject.toml.
 TESTED_RANGES = {
     "langgraph": ("1.3.1", "1.4"),
     "langgraph-checkpoint": ("4.4", "4.5"),
-    "openai-agents": ("0.28", "0.31"),
+    "openai-agents": ("0.28", "1"),  # openai_agents/_hooks.py checks each interface
 }
+
+UNKNOWN_OUTCOME = (
+    "The outcome of this call is unknown: it may have taken effect. "
+    "Do not repeat it; tell the user that it needs to be checked."
+)
+"""The result that a merge gives to a tool call that may have run."""
 
 
 @contextmanager
@@ -59,11 +65,12 @@ def _numbers(version: str) -> list[int]:
 
 
 def checked_space(space: object) -> AsyncSpace:
+    """The adapters merge concurrent writes, so they never wait for ownership or fetch rights."""
     if not isinstance(space, Space):
         raise WrongType(
             f'expected a space, such as node.space("name"), got a {type(space).__name__}'
         )
-    return offload_large_values(space.aio)
+    return offload_large_values(Space(space.node.aio, space._fields | {"exclusive": "local"}))
 
 
 def checked_ttl(ttl: float | timedelta | None) -> float | timedelta | None:

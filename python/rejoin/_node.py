@@ -12,7 +12,7 @@ from math import ceil
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, overload
 
-from rejoin._data.commit import Receipt, Safety, wait_field
+from rejoin._data.commit import Exclusivity, Receipt, Safety, exclusive_field, wait_field
 from rejoin._link import config
 from rejoin._link.address import Where, is_url, transport_to
 from rejoin._link.modes import Async, Handle, M, Sync, T, calls
@@ -71,17 +71,20 @@ class Node(Handle[M]):
         author: str | None = None,
         wait: Safety | None = None,
         timeout: float | None = None,
+        exclusive: Exclusivity | None = None,
     ) -> Steps[Space[M]]:
         """Open a space, creating it if necessary.
 
         `history` retains all future events (True) or a window of days; False changes nothing.
-        `author`, `wait` and its `timeout` apply to writes through the returned object.
+        `author`, `wait`, its `timeout` and `exclusive` apply to all writes through the returned
+        object. Without `exclusive`, only conditions, pops and claims run on the space's owner.
         """
         if wait is None:
             wait = "durable" if durable else "applied"
         fields = given(
             space=name, author=author, wait=wait_field(wait), timeout_ms=milliseconds(timeout)
         )
+        fields |= exclusive_field(exclusive)
         opening: Json = {"command": "open", "space": name, "durable": durable}
         if isinstance(history, timedelta):
             opening |= {"history": "window", "history_days": ceil(history / timedelta(days=1))}

@@ -6,9 +6,17 @@ from typing import TYPE_CHECKING, Any, Generic
 
 from rejoin._data.agents import Budget, Session
 from rejoin._data.attachments import Attachments
-from rejoin._data.commit import Receipt, Reverted, Safety, commit, wait_field
+from rejoin._data.commit import (
+    Exclusivity,
+    Receipt,
+    Reverted,
+    Safety,
+    command_fields,
+    commit,
+    exclusive_field,
+    wait_field,
+)
 from rejoin._data.containers import Place
-from rejoin._data.guards import commit_guarded
 from rejoin._data.history import MISSING, Event
 from rejoin._data.paths import split_type
 from rejoin._data.ref import Ref
@@ -81,8 +89,7 @@ class Transaction(Root[Batch], Generic[M]):
     def _finish(self) -> Steps[Receipt[M]]:
         if self._mode.conditions:
             self._fields["if"] = self._mode.conditions
-        batch = self._mode
-        return commit_guarded(self._space._mode, self._fields, batch.operations, batch.guards)
+        return commit(self._space._mode, self._fields, self._mode.operations)
 
 
 class Space(Root[M]):
@@ -128,11 +135,12 @@ class Space(Root[M]):
         after: str | None = None,
         timeout: float | None = None,
         defaults: bool = False,
+        exclusive: Exclusivity | None = None,
     ) -> Transaction[M]:
         """Start a transaction.
 
         `after` is a causal token to wait for first. With `defaults`, identical transactions of
-        several nodes count once.
+        several nodes count once. `exclusive` overrides the setting of `Node.space`.
         """
         fields = self._fields | given(
             author=author,
@@ -143,11 +151,11 @@ class Space(Root[M]):
         )
         if wait is not None:
             fields["wait"] = wait_field(wait)
-        return Transaction(self, fields)
+        return Transaction(self, fields | exclusive_field(exclusive))
 
     def index(self, name: str) -> Index[M]:
         """Return the search index with this name, whether or not it has been created."""
-        return Index(self._mode, self._fields, name)
+        return Index(self._mode, command_fields(self._fields), name)
 
     @calls
     def indexes(self) -> Steps[list[Json]]:
@@ -169,7 +177,7 @@ class Space(Root[M]):
         for ref, result, occupied in zip(refs, results, results[len(refs) :], strict=False):
             found = result["value"] if result else MISSING
             if occupied and not result:
-                found = yield from ref._read_other_type()
+                yield from ref._require_placeholder(occupied["type"])
             is_absent = found is MISSING and ref._nothing is MISSING
             values.append(default if is_absent else ref._value_of(found))
         return values
@@ -199,7 +207,7 @@ class Space(Root[M]):
                 raise InvalidArgument("that write changed nothing, so it has no event to revert")
             event = event.event
         name = event.name if isinstance(event, Event) else event
-        answer = yield {"command": "revert", **self._fields, "event": name}
+        answer = yield {"command": "revert", **command_fields(self._fields), "event": name}
         return Reverted(self._mode, self.name, answer)
 
     @calls

@@ -45,6 +45,10 @@ class OutOfRange(Error, IndexError):
     code = "out_of_range"
 
 
+class OutOfReach(OutOfRange):
+    """A budget or bounded counter has the amount, but its holders are unreachable. Retry later."""
+
+
 class LimitExceeded(Error, ValueError):
     """A name, value or transaction is too large."""
 
@@ -82,7 +86,7 @@ class Forbidden(Error, PermissionError):
 
 
 class Busy(Error):
-    """A resource is in use: the directory, a port or all connections."""
+    """A resource is in use, or the owner of the space is unreachable. Nothing was written."""
 
     code = "busy"
 

@@ -43,7 +43,7 @@ TEST(TopCommand, tells_of_the_node_its_spaces_and_peers) {
                                HasSubstr("divergences 0"), ContainsRegex("files [0-9.]+ [kM]?B")));
   EXPECT_THAT(shown.out, ContainsRegex("\ns +2 +0 +0 +1 +0 +0 +2\n"));
   EXPECT_THAT(shown.out,
-              ContainsRegex("\nzeta +UNREACHABLE +never +0 +0 +2\nb +alive +[0-9]+ ms ago"))
+              ContainsRegex("\nzeta +UNREACHABLE +never +0 +0 +2\nb +alive +[0-9.]+ m?s ago"))
       << "who is behind comes first";
   a.call({{"command", "open"}, {"space", "empty"}, {"durable", false}});
   EXPECT_THAT(once(a, {"--space", "empty"}).out,

@@ -75,6 +75,19 @@ def test_a_stopped_device_is_offline(chain, node, page, visit):
     )
 
 
+def test_an_offline_device_shows_the_writes_that_it_lacks(chain, node, page, visit):
+    with chain.enrol(node, "shop-a") as device:
+        node.put("catalogue", "/received", 1)
+        device.wait_for("catalogue", "/received", 1)
+        node.wait_for_state("shop-a", "synced")
+        device.stop()
+    node.wait_for_state("shop-a", "offline")
+    visit("cluster")
+    for lag in "1 write", "2 writes":
+        node.write("catalogue", op("add", "/n"))
+        expect(page.locator(".devices tbody td").nth(3)).to_have_text(lag)
+
+
 def test_a_large_fleet_is_sorted_filtered_and_shown_in_parts(node, page, visit):
     names = [f"shop-{number:03}" for number in range(300)]
     invite(node, names)

@@ -23,6 +23,12 @@ RC_GTEST_PROP(document_property, members_that_lose_their_disks_bring_nothing_bac
   world.heal();
 }
 
+RC_GTEST_PROP(document_property, a_name_shows_one_value_whatever_types_were_written, ()) {
+  World world(*rc::gen::inRange(2u, 5u));
+  world.perform(*any_actions_that_change_types());
+  world.heal();
+}
+
 // Against the specification, which leaves nothing out.
 RC_GTEST_PROP(document_property, ids_that_are_retired_anywhere_at_any_time_change_nothing, ()) {
   World world(*rc::gen::inRange(2u, 5u), *rc::gen::element(World::Disks::safe, World::Disks::lost));

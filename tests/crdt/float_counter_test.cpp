@@ -6,8 +6,9 @@
 #include <cmath>
 #include <nlohmann/json.hpp>
 
+#include "cells_of.h"
+#include "json_site.h"
 #include "rejoin/crdt/json.h"
-#include "site.h"
 
 namespace rejoin::float_counter_test {
 
@@ -102,7 +103,7 @@ TEST_F(FloatCounter, a_write_out_of_range_changes_nothing) {
 TEST_F(FloatCounter, a_part_that_would_overflow_is_carried_over) {
   add(a, 1);
   a.commit([](MapRef root) {
-    EXPECT_TRUE(root.map("n").counter("rejoin.nanos").add(9'223'372'036'000'000'000));
+    EXPECT_TRUE(CellsOf(root).map("n").counter("rejoin.nanos").add(9'223'372'036'000'000'000));
   });
   add(a, 0.9);
   EXPECT_EQ(shown(a), R"({"n":9223372037.9})");
@@ -125,11 +126,12 @@ TEST_F(FloatCounter, json_sets_it_to_a_number_and_replaces_it_by_anything_else) 
   }
 }
 
-TEST_F(FloatCounter, json_shows_the_parts_of_a_map_that_has_other_children) {
+TEST_F(FloatCounter, a_concurrent_map_supersedes_it) {
   add(a, 2);
   b.commit([](MapRef root) { EXPECT_TRUE(root.map("n").reg("x").set(1)); });
   exchange(a, b);
-  EXPECT_EQ(shown(a), R"({"n":{"rejoin.units":2,"x":1}})");
+  EXPECT_EQ(shown(a), R"({"n":{"x":1}})");
+  EXPECT_EQ(superseded_json(a.document), std::vector<std::string>{"2.0"});
 }
 
 RC_GTEST_PROP(FloatCounterProperty, every_order_gives_the_exact_sum, ()) {

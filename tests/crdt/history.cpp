@@ -70,8 +70,19 @@ constexpr Type removable[] = {Type::map,
 // Two for each of them.
 constexpr unsigned leaf_names = 2 * std::size(removable);
 
-// "x" or "y"; a map's are "a" or "b".
-const char* leaf_name(unsigned n) { return n % 2 == 0 ? "x" : "y"; }
+// Each type has two names of its own; a map's are "a" and "b". From `leaf_names` on, all types
+// share "x" and "b".
+std::string leaf_name(unsigned n, Type type) {
+  if (n >= leaf_names) return n % 2 == 0 ? "x" : "b";
+  if (type == Type::map) return n % 2 == 0 ? "a" : "b";
+  return (n % 2 == 0 ? "x" : "y") + std::to_string(static_cast<int>(type));
+}
+
+bool has_shared_name(const Path& path) {
+  return std::ranges::any_of(path.steps(), [](const Step& step) {
+    return step.type != Type::map && (step.key == Value("x") || step.key == Value("b"));
+  });
+}
 
 bool is_container(Type type) {
   return type == Type::map || type == Type::list || type == Type::log || type == Type::text ||
@@ -371,6 +382,7 @@ struct Focus {
   unsigned maps;
   unsigned first_name;
   unsigned names;
+  bool shares_names = false;
 };
 
 template <class Kind>
@@ -465,8 +477,9 @@ rc::Gen<Write> any_write(const Focus& focus) {
       rc::gen::set(&Write::kind, rc::gen::elementOf(focus.writes)),
       rc::gen::set(&Write::map, rc::gen::inRange(0u, focus.maps)),
       rc::gen::set(&Write::name, rc::gen::map(rc::gen::inRange(0u, focus.names),
-                                              [first = focus.first_name](unsigned n) {
-                                                return (first + n) % leaf_names;
+                                              [focus](unsigned n) {
+                                                return (focus.first_name + n) % leaf_names +
+                                                       (focus.shares_names ? leaf_names : 0);
                                               })),
       rc::gen::set(&Write::value, rc::gen::inRange(0u, 16u)));
 }
@@ -524,6 +537,13 @@ rc::Gen<std::vector<Action>> any_actions_that_retire() {
     for (const A kind : {A::retire, A::retire, A::become, A::join_delta, A::apply_ready}) {
       focus.actions.insert(focus.actions.end(), part, kind);
     }
+    return focus;
+  }));
+}
+
+rc::Gen<std::vector<Action>> any_actions_that_change_types() {
+  return actions_about(rc::gen::map(any_focus({}), [](Focus focus) {
+    focus.shares_names = true;
     return focus;
   }));
 }
@@ -742,7 +762,9 @@ void World::perform(const Action& action) {
   for (const std::string& text : different) {
     const Path path = *Path::parse(text);
     const bool told = std::any_of(changes.begin(), changes.end(), [&](const Path& c) {
-      return path.starts_with(c) || c.starts_with(path);
+      // A write can also supersede or reveal another value of its name.
+      const auto [left, right] = std::ranges::mismatch(c.steps(), path.steps());
+      return left == c.steps().end() || right == path.steps().end() || left->key == right->key;
     });
     require(told, "nobody was told of the change of " + text);
   }
@@ -780,6 +802,26 @@ void World::write(Transaction& transaction, Peer& peer, const std::vector<Write>
                                   "instead of\n" + to_text(expected));
 }
 
+// Returns false, after it has seen the document refuse too, if another type is in the way.
+bool World::claim(MapRef map, const Path& path, WriteIntent intent, Peer& peer) {
+  if (peer.model.claim(path, intent)) return true;
+  const std::string name(path.steps().back().key.as_string());
+  const Type type = path.type();
+  const Status refused =
+      intent == WriteIntent::assign   ? map.reg(name).set(1)
+      : type == Type::counter         ? map.counter(name).add(1)
+      : type == Type::bounded_counter ? map.bounded_counter(name).increment(1)
+      : type == Type::list            ? map.list(name).push(1)
+      : type == Type::log             ? map.log(name).append(1)
+      : type == Type::text            ? map.text(name).append("a")
+      : type == Type::tree            ? map.tree(name).create("n")
+      : type == Type::map             ? map.map(name).create()
+                                      : map.set(name, type).add(1);
+  require(!refused.ok() && refused.error().code == ErrorCode::wrong_type,
+          "a write to another type was not refused at " + path.to_string());
+  return false;
+}
+
 void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
   static constexpr Type registers[] = {Type::reg, Type::multi_register, Type::max_register,
                                        Type::min_register};
@@ -789,27 +831,40 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
   const bool goes_in = !in_lists.empty() && w.name % 3 == 1;
   const Path at = goes_in ? pick(in_lists, w.map + w.value) : pick(maps(), w.map);
   MapRef map = transaction.root().at(at);
-  const std::string name = leaf_name(w.name);
+  std::string name;
   const unsigned kind = w.name / 2;
   const Value& value = pick(values(), w.value);
   Status status;
   Path path;
+  model.has_shared_names = w.name >= leaf_names;
+  model.abandon_claim();
+  const auto locate = [&](Type type) { path = at.child(type, name = leaf_name(w.name, type)); };
+  const auto claims = [&](Type type, WriteIntent intent = WriteIntent::edit) {
+    locate(type);
+    return claim(map, path, intent, peer);
+  };
+  const auto claims_map = [&] {
+    path = at;
+    return !is_name(at) ? model.claim(at, WriteIntent::edit)
+                        : claim(transaction.root().at(at.parent()), at, WriteIntent::edit, peer);
+  };
   switch (w.kind) {
     case Write::Kind::set_register:
     case Write::Kind::clear_register: {
       const Type type = registers[kind % 4];
-      path = at.child(type, name);
       if (w.kind == Write::Kind::clear_register) {
+        locate(type);
         status = map.reg(name, type).clear();
         model.clear_register(path);
       } else {
+        if (!claims(type, WriteIntent::assign)) return;
         status = map.reg(name, type).set(value);
         model.set_register(path, value);
       }
       break;
     }
     case Write::Kind::add_to_counter: {
-      path = at.child(Type::counter, name);
+      if (!claims(Type::counter, WriteIntent::add)) return;
       const std::int64_t amount = static_cast<std::int64_t>(w.value) - 4;
       if (kind % 3 == 0) {
         CounterHandle handle(path);
@@ -821,12 +876,12 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
       break;
     }
     case Write::Kind::set_counter:
-      path = at.child(Type::counter, name);
+      if (!claims(Type::counter, WriteIntent::assign)) return;
       status = map.counter(name).set(static_cast<std::int64_t>(w.value));
       model.set_counter(path, static_cast<std::int64_t>(w.value));
       break;
     case Write::Kind::reset_counter:
-      path = at.child(Type::counter, name);
+      locate(Type::counter);
       status = map.counter(name).reset();
       model.reset_counter(path);
       break;
@@ -836,12 +891,12 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
     case Write::Kind::transfer_rights:
     case Write::Kind::ask_for_rights:
     case Write::Kind::answer_requests:
-      path = at.child(Type::bounded_counter, name);
+      if (!claims(Type::bounded_counter)) return;
       write_bounded(map.bounded_counter(name), path, peer, w);
       break;
     case Write::Kind::set_flag: {
       const Type type = kind % 2 == 0 ? Type::enable_flag : Type::disable_flag;
-      path = at.child(type, name);
+      if (!claims(type, WriteIntent::assign)) return;
       status = map.flag(name, type).set(w.value % 2 == 0);
       model.set_flag(path, w.value % 2 == 0);
       break;
@@ -851,7 +906,7 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
       const Type type = kind % 2 == 0 ? Type::set : Type::remove_wins_set;
       // A removal that was forgotten no longer wins over an addition that comes after all.
       if (type == Type::remove_wins_set && !clock_of(model.known).includes(pruned_)) return;
-      path = at.child(type, name);
+      if (!claims(type)) return;
       const Value& element = values()[w.value % 3];
       if (w.kind == Write::Kind::add_to_set) {
         status = map.set(name, type).add(element);
@@ -865,7 +920,7 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
       break;
     }
     case Write::Kind::insert: {
-      path = at.child(Type::list, name);
+      if (!claims(Type::list)) return;
       const std::size_t index = kind % (model.list(path).size() + 1);
       std::vector<Value> run(1 + w.value % 3, value);
       for (std::size_t i = 1; i < run.size(); ++i) run[i] = pick(values(), w.value + 5);
@@ -875,7 +930,7 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
       break;
     }
     case Write::Kind::insert_map: {
-      path = at.child(Type::list, name);
+      if (!claims(Type::list)) return;
       const std::size_t index = kind % (model.list(path).size() + 1);
       const Result<MapRef> element = map.list(name).insert_map(index);
       if (!element.ok()) {
@@ -886,7 +941,7 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
       break;
     }
     case Write::Kind::move_element: {
-      path = at.child(Type::list, name);
+      if (!claims(Type::list)) return;
       const std::size_t size = model.list(path).size();
       if (size == 0) return;
       const std::size_t from = w.value % size;
@@ -896,7 +951,7 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
       break;
     }
     case Write::Kind::remove_elements: {
-      path = at.child(Type::list, name);
+      if (!claims(Type::list)) return;
       const std::size_t size = model.list(path).size();
       if (size == 0) return;
       const std::size_t index = kind % size;
@@ -906,7 +961,7 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
       break;
     }
     case Write::Kind::insert_text: {
-      path = at.child(Type::text, name);
+      if (!claims(Type::text)) return;
       const std::size_t index = kind % (model.list(path).size() + 1);
       std::vector<Value> run;
       std::string text;
@@ -919,7 +974,7 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
       break;
     }
     case Write::Kind::remove_text: {
-      path = at.child(Type::text, name);
+      if (!claims(Type::text)) return;
       const std::size_t size = model.list(path).size();
       if (size == 0) return;
       const std::size_t index = kind % size;
@@ -930,7 +985,7 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
     }
     case Write::Kind::mark_text:
     case Write::Kind::unmark_text: {
-      path = at.child(Type::text, name);
+      if (!claims(Type::text)) return;
       const std::size_t size = model.list(path).size();
       if (size == 0) return;
       const std::size_t begin = kind % size;
@@ -952,11 +1007,11 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
     case Write::Kind::move_node:
     case Write::Kind::remove_node:
     case Write::Kind::set_property:
-      path = at.child(Type::tree, name);
+      if (!claims(Type::tree)) return;
       status = write_tree(map.tree(name), path, peer, w);
       break;
     case Write::Kind::append: {
-      path = at.child(Type::log, name);
+      if (!claims(Type::log)) return;
       std::vector<Value> run(1 + w.value % 3, value);
       for (std::size_t i = 1; i < run.size(); ++i) run[i] = pick(values(), w.value + 5);
       status = run.size() == 1 ? map.log(name).append(run[0]) : map.log(name).append(run);
@@ -964,8 +1019,7 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
       break;
     }
     case Write::Kind::create_map:
-      if (at.is_root()) return;
-      path = at;
+      if (at.is_root() || !claims_map()) return;
       status = map.create();
       model.create_container(path);
       break;
@@ -973,7 +1027,7 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
       constexpr Type others[] = {Type::list, Type::log, Type::text, Type::set,
                                  Type::remove_wins_set};
       const Type type = others[w.value % std::size(others)];
-      path = at.child(type, name);
+      if (!claims(type)) return;
       status = type == Type::list   ? map.list(name).create()
                : type == Type::log  ? map.log(name).create()
                : type == Type::text ? map.text(name).create()
@@ -983,14 +1037,13 @@ void World::write_one(Transaction& transaction, Peer& peer, const Write& w) {
     }
     case Write::Kind::remove: {
       const Type type = removable[kind % std::size(removable)];
-      const std::string child = type == Type::map ? (w.name % 2 == 0 ? "a" : "b") : name;
-      path = at.child(type, child);
-      status = map.remove(child, type);
-      model.remove(path);
+      locate(type);
+      status = map.remove(name, type);
+      model.remove_name(path);
       break;
     }
     case Write::Kind::clear_map:
-      path = at;
+      if (!claims_map()) return;
       status = map.clear();
       model.clear_map(path);
       break;
@@ -1139,6 +1192,7 @@ void World::hold_cursors(const Peer& peer, unsigned choice) {
   for (const Operation& operation : history_.back().operations) {
     const Path& path = operation.path;
     if (operation.kind != Operation::Kind::insert || path.type() == Type::log) continue;
+    if (has_shared_name(path)) continue;
     const std::vector<specification::ElementName> live = peer.model.list(path);
     if (live.empty()) continue;
     const MapView map = peer.document.root().at(path.parent());

@@ -107,6 +107,8 @@ rc::Gen<std::vector<Action>> any_actions_on_elements_and_their_map();
 // A whole history in which replicas write under ever new ids and leave others out of their clocks,
 // each when it likes.
 rc::Gen<std::vector<Action>> any_actions_that_retire();
+// A whole history in which all types are written under the same few names.
+rc::Gen<std::vector<Action>> any_actions_that_change_types();
 // A whole history of these writes alone.
 rc::Gen<std::vector<Action>> any_actions(const std::vector<Write::Kind>& writes);
 
@@ -213,6 +215,7 @@ class World {
 
  private:
   void write_one(Transaction& transaction, Peer& peer, const Write& write);
+  bool claim(MapRef map, const Path& path, WriteIntent intent, Peer& peer);
   void write_bounded(BoundedCounterRef counter, const Path& path, Peer& peer, const Write& write);
   // Cursors made at some time somewhere, which everybody finds where the specification does.
   struct Held {

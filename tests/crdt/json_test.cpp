@@ -1,3 +1,4 @@
+#include "cells_of.h"
 #include "rejoin/crdt/json.h"
 
 #include <gmock/gmock.h>
@@ -87,16 +88,6 @@ TEST_F(Json, concurrent_siblings_of_a_multi_register_are_all_shown_in_value_orde
   EXPECT_EQ(text(), R"({"r":["early","later"]})");
 }
 
-TEST_F(Json, of_several_types_under_a_name_the_first_is_shown) {
-  write([](MapRef root) {
-    ASSERT_TRUE(root.counter("x").add(1).ok());
-    ASSERT_TRUE(root.reg("x").set("register").ok());
-  });
-  EXPECT_EQ(text(), R"({"x":"register"})");
-  write([](MapRef root) { ASSERT_TRUE(root.map("x").reg("y").set(1).ok()); });
-  EXPECT_EQ(text(), R"({"x":{"y":1}})");
-}
-
 TEST_F(Json, bytes_and_strange_doubles_survive_both_ways) {
   const std::vector<Value> values{Value::bytes(""),
                                   Value::bytes("a"),
@@ -131,9 +122,9 @@ TEST_F(Json, a_part_can_be_exported_and_what_is_not_there_is_an_error) {
   EXPECT_EQ(text(Path().map("m")), R"({"n":4})");
   EXPECT_EQ(text(Path().map("m").child(Type::counter, "n")), "4");
   EXPECT_EQ(text(Path().child(Type::set, "s").child(Type::element, 9)), "9");
-  const auto missing = to_json(document, Path().map("m").child(Type::reg, "n"));
+  const auto missing = to_json(document, Path().map("m").child(Type::text, "n"));
   ASSERT_FALSE(missing.ok());
-  EXPECT_EQ(missing.error().to_string(), "not_found at /map:m/register:n: no value at this path");
+  EXPECT_EQ(missing.error().to_string(), "not_found at /map:m/text:n: no value at this path");
   EXPECT_EQ(to_json(Document(b))->dump(), "{}");
 }
 
@@ -166,7 +157,9 @@ TEST_F(Json, only_what_differs_is_written) {
   import(json::parse(R"({"a": 1, "b": 2, "l": [1, 2, 3, 4, 5], "m": {"x": 1, "y": 2}})"));
   EXPECT_EQ(import(json::parse(R"({"a": 1, "b": 3, "l": [1, 2, 3, 4, 5], "m": {"x": 1, "y": 2}})")),
             1u);
-  // One element out, one in.
+  EXPECT_EQ(import(json::parse(R"({"a": 1, "b": 3, "l": [1, 3, 4, 5], "m": {"x": 1, "y": 2}})")),
+            1u);
+  // The element, and the record of its assignment.
   EXPECT_EQ(import(json::parse(R"({"a": 1, "b": 3, "l": [1, 3, 4, 9, 5], "m": {"x": 1, "y": 2}})")),
             2u);
   EXPECT_EQ(import(json::parse(R"({"a": 1, "b": 3, "l": [1, 3, 4, 9, 5], "m": {"x": 1}})")), 1u);
@@ -354,22 +347,23 @@ TEST_F(Json, every_order_of_a_list_becomes_every_other) {
   } while (std::next_permutation(from.begin(), from.end()));
 }
 
-TEST_F(Json, an_enable_flag_turned_off_leaves_nothing) {
+TEST_F(Json, an_enable_flag_that_is_assigned_false_reads_as_false) {
   write([](MapRef root) { ASSERT_TRUE(root.flag("f").set(true).ok()); });
   import(json::parse(R"({"f": false})"));
   EXPECT_FALSE(document.root().flag("f").get());
-  EXPECT_EQ(text(), "{}");
+  EXPECT_EQ(text(), R"({"f":false})");
 }
 
-TEST_F(Json, what_is_hidden_does_not_come_out_where_nothing_is_left) {
-  write([](MapRef root) {
+TEST_F(Json, an_empty_value_does_not_reveal_a_superseded_one) {
+  write([](MapRef map) {
+    CellsOf root(map);
     ASSERT_TRUE(root.flag("f").set(true).ok());
     ASSERT_TRUE(root.flag("f", Type::disable_flag).set(true).ok());
     ASSERT_TRUE(root.set("s").add(1).ok());
     ASSERT_TRUE(root.reg("s").set(1).ok());
   });
   import(json::parse(R"({"f": false, "s": []})"));
-  EXPECT_EQ(text(), R"({"s":[]})");
+  EXPECT_EQ(text(), R"({"f":false,"s":[]})");
 }
 
 TEST_F(Json, what_cannot_be_imported_leaves_nothing_and_names_its_path) {
@@ -485,6 +479,17 @@ RC_GTEST_PROP(json, a_document_reaches_others_whole_also_when_both_write_at_once
     RC_ASSERT(merged.dump() == to_json(other)->dump());
     RC_ASSERT(is_kept(wanted, others, merged));
   }
+}
+
+TEST(json, an_import_keeps_a_tree_node_whose_last_property_it_removes) {
+  Document document(ReplicaId::from_words(1, 1));
+  Transaction transaction = document.begin({HybridTime::from_millis(1), "", ""});
+  // A node that was removed concurrently with such a write is in the same state.
+  ASSERT_TRUE(transaction.root().tree("t").properties("p").reg("x").set(Value(1)).ok());
+  const json wanted = json::parse(R"({"t": {"$tree": [{"name": "p"}]}})");
+  ASSERT_TRUE(from_json(transaction, {}, wanted).ok());
+  transaction.commit();
+  EXPECT_EQ(*to_json(document), wanted);
 }
 
 // An import may be refused for two reasons: a bounded counter would fall by more rights than are

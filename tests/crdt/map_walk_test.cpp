@@ -75,8 +75,9 @@ RC_GTEST_PROP(MapWalk, pages_match_a_sorted_set_through_writes_and_evictions,
   const auto toggle = [&](MapRef root) {
     const Child child{any_name(), random() % 2 == 0 ? Type::reg : Type::counter};
     if (model.erase(child) > 0) return root.remove(child.name, child.type);
+    model.erase({child.name, child.type == Type::reg ? Type::counter : Type::reg});
     model.insert(child);
-    return child.type == Type::reg ? root.reg(child.name).set(1) : root.counter(child.name).add(1);
+    return child.type == Type::reg ? root.reg(child.name).set(1) : root.counter(child.name).set(1);
   };
   for (int step = 0; step < 200; ++step) {
     site.commit([&](MapRef root) {

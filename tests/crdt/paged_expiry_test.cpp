@@ -119,7 +119,8 @@ void write_randomly(Transaction& transaction, std::mt19937_64& random, std::int6
   } else if (kind == 1) {
     ASSERT_TRUE(persist(transaction, path.map(name)));
   } else if (kind < 7) {
-    ASSERT_TRUE(map.reg(name).set(std::to_string(random() % 100)));
+    const Status status = map.reg(name).set(std::to_string(random() % 100));
+    ASSERT_TRUE(status || (status.error().code == ErrorCode::wrong_type && !map.exists()));
   }
   if (kind > 2) {
     const auto ttl = static_cast<std::int64_t>(random() % 30);
@@ -286,7 +287,9 @@ TEST_F(ManyExpiries, the_newest_copy_wins_when_a_renewal_arrives_during_a_sweep)
   refill(100);
   advance_to(5000);
   commit(site.document, [](Transaction& transaction) {
-    ASSERT_TRUE(transaction.root().map("keys").counter(key_of(0)).add(1));
+    CounterRef counter = transaction.root().map("keys").counter(key_of(0));
+    ASSERT_TRUE(counter.add(1));
+    ASSERT_TRUE(counter.reset());
   });
   ASSERT_TRUE(collect(site.document, as_a).outcome.has_more);
   ASSERT_TRUE(site.document.join(peer));
@@ -310,7 +313,7 @@ TEST_F(ManyExpiries, a_large_entry_is_removed_in_parts) {
     site.commit([&](MapRef root) {
       for (int i = 0; i < 50; ++i) {
         const std::string value = std::to_string(part * 50 + i) + std::string(200, 'v');
-        ASSERT_TRUE(root.list("large").push(value));
+        ASSERT_TRUE(root.map("large").list("list").push(value));
         ASSERT_TRUE(root.map("large").set("set").add(value));
       }
     });

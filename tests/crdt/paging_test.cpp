@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include <array>
 #include <random>
 
 #include "paged_site.h"
@@ -33,10 +34,13 @@ MapView sessions_of(const Document& document) { return document.root().map("sess
 
 void write_randomly(MapRef map, std::mt19937_64 random) {
   for (std::uint64_t depth = random() % 4; depth > 0; --depth) map = map.map(name_of(random() % 3));
-  const std::string name = name_of(random() % 12);
+  const std::uint64_t kind = random() % 9;
+  // Most names keep one type, so that values grow.
+  const std::array<std::uint64_t, 9> first_names{0, 12, 24, 36, 36, 48, 12, 12, 12};
+  const std::string name = name_of(random() % 12 + (random() % 8 == 0 ? 0 : first_names[kind]));
   const Value value(std::string(random() % 300, 'v'));
   Status status;
-  switch (random() % 9) {
+  switch (kind) {
     case 0:
       status = map.remove(name_of(random() % 3), Type::map);
       break;
@@ -58,7 +62,7 @@ void write_randomly(MapRef map, std::mt19937_64 random) {
     default:
       status = map.reg(name).set(value);
   }
-  ASSERT_TRUE(status);
+  ASSERT_TRUE(status || status.error().code == ErrorCode::wrong_type);
 }
 
 void expect_same(const Document& paged, const Document& whole) {

@@ -94,6 +94,7 @@ TEST(path, limits_hold_and_are_reached) {
   const std::string name(limits::key_bytes_max, 'x');
   EXPECT_TRUE(Path::parse("/" + name).ok());
   EXPECT_EQ(Path::parse("/" + name + "x").error().code, ErrorCode::limit_exceeded);
+  EXPECT_TRUE(Path::parse("/sorted_set:z/" + name + "x").ok());
 }
 
 RC_GTEST_PROP(path, no_text_crashes_the_parser, ()) {

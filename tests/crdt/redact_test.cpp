@@ -111,8 +111,13 @@ RC_GTEST_PROP(redact, keeps_digests_and_all_other_writes, ()) {
   const std::vector<Written> after = writes_of(*rest);
   RC_ASSERT(before.size() == after.size());
   for (std::size_t i = 0; i < before.size(); ++i) {
-    const bool is_gone = std::ranges::any_of(
-        gone, [&](const Path& place) { return before[i].path.starts_with(place); });
+    const bool is_gone = std::ranges::any_of(gone, [&](const Path& place) {
+      // The place of an element, such as a tree's node, also covers the map of its properties.
+      const Step& last = place.steps().back();
+      return before[i].path.starts_with(place) ||
+             (last.type == Type::element &&
+              before[i].path.starts_with(place.parent().child(Type::map, last.key)));
+    });
     RC_ASSERT(after[i].first == before[i].first);
     RC_ASSERT(after[i].count == before[i].count);
     RC_ASSERT((after[i].kind == Written::Kind::destroyed) == is_gone);

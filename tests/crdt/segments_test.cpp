@@ -215,7 +215,8 @@ TEST(Segments, an_index_is_built_and_values_are_scanned_in_little_memory) {
   site.document = Document(site.document.self());
   ASSERT_TRUE(open_paged(site.document, site.header, site.paging()));
   site.cache->loaded_bytes = 0;
-  EXPECT_TRUE(site.document.root().set("v").contains(std::to_string(long_size + 7) + entry));
+  const SetView set = site.document.root().map("set").set("v");
+  EXPECT_TRUE(set.contains(std::to_string(long_size + 7) + entry));
 
   SmallSite scanned(2);
   scanned.grow(Type::log, long_size);

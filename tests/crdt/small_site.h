@@ -37,8 +37,10 @@ class SmallSite : public PagedSite {
       });
     }
   }
+  // It adds to "v". If that has another type, to "v" in a map with the name of the type.
   Status add(MapRef root, Type type, bool at_front = false) {
     const std::string name = std::to_string(++added);
+    if (root.type_of("v").value_or(type) != type) root = root.map(to_string(type));
     if (type == Type::log) return root.log("v").append(entry);
     if (type == Type::text) return root.text("v").append(entry);
     if (type == Type::set) return root.set("v").add(name + entry);

@@ -97,7 +97,7 @@ TEST_F(SortedSet, a_rejected_write_changes_nothing) {
   EXPECT_EQ(set.set("m", std::numeric_limits<double>::quiet_NaN()).error().code,
             ErrorCode::invalid_argument);
   EXPECT_EQ(set.set("\xFF", 1).error().code, ErrorCode::invalid_argument);
-  EXPECT_EQ(set.increment(std::string(limits::key_bytes_max + 1, 'x'), 1).error().code,
+  EXPECT_EQ(set.increment(std::string(limits::value_bytes_max + 1, 'x'), 1).error().code,
             ErrorCode::limit_exceeded);
   EXPECT_TRUE(set.remove("m"));
   EXPECT_TRUE(transaction.root().remove("z", Type::sorted_set));

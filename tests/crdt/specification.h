@@ -8,6 +8,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cmath>
 #include <limits>
 #include <map>
 #include <optional>
@@ -20,6 +21,7 @@
 #include "rejoin/crdt/hybrid_time.h"
 #include "rejoin/crdt/id.h"
 #include "rejoin/crdt/path.h"
+#include "rejoin/crdt/types/cell.h"
 
 namespace rejoin::specification {
 
@@ -115,6 +117,7 @@ class Replica {
   ReplicaId self;
   HybridTime time;  // of the open transaction
   std::uint64_t elements_inserted = 0;
+  bool has_shared_names = false;  // otherwise no name is written with two types
 
   std::vector<Live> live() const {
     std::vector<Live> result = not_taken_away();
@@ -155,7 +158,7 @@ class Replica {
     return result;
   }
   bool exists(const Path& path) const {
-    return path.is_root() || lines().contains(path.to_string());
+    return path.is_root() || typed_lines().contains(path.to_string());
   }
   std::optional<Value> register_value(const Path& path) const {
     return register_value(path.type(), cell(path));
@@ -277,8 +280,79 @@ class Replica {
     return above.empty();
   }
 
+  // ---- Names ----
+  // The path with the type of the value that a name shows. A number in a register belongs to a
+  // counter of the same name. Of the others, empty values come last, and otherwise the first type.
+  std::optional<Path> shown(const Path& name) const {
+    std::vector<Path> values = held(name);
+    if (is_added_to(name)) std::erase(values, with_type(name, Type::reg));
+    if (values.size() < 2) return values.empty() ? std::nullopt : std::optional(values.front());
+    return std::ranges::min(values, {}, [&](const Path& one) {
+      return std::pair(is_empty(one), one.type());
+    });
+  }
+  // Whether a view of this path's type reads a value.
+  bool reads(const Path& path) const {
+    const std::optional<Path> value = shown(path);
+    const bool reads_numbers = path.type() == Type::reg || path.type() == Type::counter;
+    return value && (*value == path || (reads_numbers && is_number(*value)));
+  }
+  // Whether a write is allowed. If so, its first operation replaces the other values under its name
+  // and under the names above it.
+  bool claim(const Path& path, WriteIntent intent) {
+    displaced_.clear();
+    if (!has_shared_names) return true;
+    std::vector<Path> others;
+    for (Path at = path; !at.is_root(); at = at.parent(), intent = WriteIntent::edit) {
+      const std::optional<Path> value = is_name(at) ? shown(at) : std::nullopt;
+      if (!value) continue;
+      const bool adds = intent == WriteIntent::add && is_number(*value);
+      if (intent != WriteIntent::assign && *value != at && !adds && !is_placeholder(*value, at.type())) {
+        return false;
+      }
+      for (const Path& other : held(at)) {
+        const bool is_kept = adds && other.type() == Type::reg && is_number(other);
+        if (other != at && !is_kept) others.push_back(other);
+      }
+    }
+    displaced_ = std::move(others);
+    return true;
+  }
+  void abandon_claim() { displaced_.clear(); }
+  void displace() {
+    for (const Path& other : std::exchange(displaced_, {})) remove(other);
+  }
+  void remove_name(const Path& path) {
+    const std::optional<Path> value = shown(path);
+    const bool is_part = is_added_to(path) && value->type() == Type::counter && reads(path);
+    if (value != path && !is_part && !(path.type() == Type::counter && reads(path))) return remove(path);
+    if (!claim(path.parent(), WriteIntent::edit)) return;
+    for (const Path& one : held(path)) remove(one);
+  }
+
   // Everything that is visible: a line a path that exists, saying what a reader would read there.
   std::map<std::string, std::string> lines() const {
+    std::map<std::string, std::string> result = typed_lines();
+    std::map<Path, std::vector<Path>> names;
+    for (const auto& [text, line] : result) {
+      const Path path = *Path::parse(text);
+      if (is_name(path)) names[as_name(path)].push_back(path);
+    }
+    for (const auto& [name, values] : names) {
+      if (values.size() < 2) continue;
+      const Path winner = *shown(name);
+      const auto line = result.find(winner.to_string());
+      if (line != result.end() && winner.type() == Type::counter) line->second = total(name);
+      std::erase_if(result, [&](const auto& one) {
+        const Path path = *Path::parse(one.first);
+        const auto is_below = [&](const Path& value) { return path.starts_with(value); };
+        return !is_below(winner) && std::ranges::any_of(values, is_below);
+      });
+    }
+    return result;
+  }
+  // The same with the values that have lost to another type.
+  std::map<std::string, std::string> typed_lines() const {
     std::map<Path, std::vector<Live>> cells;
     for (const Live& l : live()) cells[l.operation->path].push_back(l);
     std::map<std::string, std::string> result;
@@ -323,16 +397,19 @@ class Replica {
 
   // ---- What the open transaction does: the documented meaning of each call ----
   void set_register(const Path& path, const Value& value) {
-    const std::optional<Value> current = register_value(path);
+    const bool is_hidden = !displaced_.empty() && shown(path) != path;
+    const std::optional<Value> current = is_hidden ? std::nullopt : register_value(path);
     if (current && path.type() == Type::max_register && !number_less(*current, value)) return;
     if (current && path.type() == Type::min_register && !number_less(value, *current)) return;
     put(path, value);
   }
   void clear_register(const Path& path) {
+    if (!reads(path) || !claim(path, WriteIntent::assign)) return;
+    displace();
     if (!cell(path).empty()) add(Operation::Kind::clear, path);
   }
   void add_to_counter(const Path& path, std::int64_t amount) {
-    if (amount == 0 && exists(path)) return;
+    if (amount == 0 && reads(path)) return;
     add(Operation::Kind::increment, path).amount = amount;
   }
   void set_counter(const Path& path, std::int64_t value) {
@@ -340,11 +417,17 @@ class Replica {
     put(base_of(path), Value(value));
   }
   void reset_counter(const Path& path) {
+    if (!reads(path) || !claim(path, WriteIntent::assign)) return;
+    displace();
+    remove_counter(path);
+  }
+  void remove_counter(const Path& path) {
     if (!exists(path)) return;
     add(Operation::Kind::reset, path);
     if (!cell(base_of(path)).empty()) add(Operation::Kind::clear, base_of(path));
   }
   void set_flag(const Path& path, bool on) {
+    displace();
     if (path.type() == Type::disable_flag || on) {
       put(path, Value(on));
     } else if (!cell(path).empty()) {
@@ -456,11 +539,11 @@ class Replica {
     keep_others(path, now, "");
   }
   void remove(const Path& path) {
-    if (path.type() == Type::counter) return reset_counter(path);
+    if (path.type() == Type::counter) return remove_counter(path);
     if (exists(path)) add(Operation::Kind::remove_subtree, path);
   }
   void clear_map(const Path& path) {
-    for (const auto& [below, text] : lines()) {
+    for (const auto& [below, text] : typed_lines()) {
       const Path other = *Path::parse(below);
       if (other == path || !other.starts_with(path)) continue;
       add(Operation::Kind::remove_subtree, path).keep_self = true;
@@ -561,6 +644,7 @@ class Replica {
     operation.path =
         path.child(Type::element, in_words(operation.begin) + in_words(operation.end) + name);
     take_marks_away(path, &operation);
+    displace();
     pending.push_back(operation);
   }
 
@@ -581,6 +665,74 @@ class Replica {
   }
 
  private:
+  static Path with_type(const Path& name, Type type) {
+    return name.parent().child(type, name.steps().back().key);
+  }
+  std::vector<Path> held(const Path& name) const {
+    std::set<Path> found;
+    for (const Live& l : live()) {
+      const std::vector<Step>& steps = l.operation->path.steps();
+      if (steps.size() < name.depth() || steps[name.depth() - 1].key != name.steps().back().key) continue;
+      const Path value({steps.begin(), steps.begin() + static_cast<std::ptrdiff_t>(name.depth())});
+      if (value.parent() == name.parent()) found.insert(value);
+    }
+    std::erase_if(found, [&](const Path& value) {
+      const bool may_be_out = value.type() == Type::remove_wins_set || is_container_of_sets(value);
+      return may_be_out && !exists(value);
+    });
+    return {found.begin(), found.end()};
+  }
+  static bool is_container_of_sets(const Path& path) {
+    return path.type() == Type::map || path.type() == Type::tree;
+  }
+  static bool is_number(const Value& value) {
+    return value.is_integer() || (value.is_real() && std::abs(value.as_real()) < 1e18);
+  }
+  bool is_number(const Path& value) const {
+    return value.type() == Type::counter || (value.type() == Type::reg && is_number(*register_value(value)));
+  }
+  bool is_added_to(const Path& name) const {
+    const std::vector<Path> values = held(name);
+    return std::ranges::count(values, Type::counter, &Path::type) > 0 &&
+           std::ranges::count(values, Type::reg, &Path::type) > 0 && is_number(with_type(name, Type::reg));
+  }
+  // The last assignment in either form, and all increments.
+  std::string total(const Path& name) const {
+    const Path counter = with_type(name, Type::counter);
+    std::vector<Live> assignments = cell(base_of(counter));
+    for (const Live& l : is_added_to(name) ? cell(with_type(name, Type::reg)) : std::vector<Live>()) {
+      if (is_number(l.operation->value)) assignments.push_back(l);
+    }
+    const Value base = register_value(Type::reg, assignments).value_or(Value(0));
+    const long double sum = (base.is_integer() ? static_cast<long double>(base.as_integer()) : base.as_real()) +
+                            static_cast<long double>(counter_value(cell(counter)));
+    return std::to_string(static_cast<std::int64_t>(
+        std::min<long double>(sum, std::numeric_limits<std::int64_t>::max())));
+  }
+  bool is_empty(const Path& value) const {
+    if (value.type() == Type::reg) {
+      const Value now = *register_value(value);
+      return now.is_null() || now == Value(false) || now == Value(0) || now == Value("");
+    }
+    const Type type = value.type();
+    if (type >= Type::multi_register && type <= Type::disable_flag) return false;
+    return std::ranges::none_of(live(), [&](const Live& l) {
+      const Path& path = l.operation->path;
+      if (path == value) return l.operation->kind == Operation::Kind::insert;
+      return path.starts_with(value) && (path.parent().type() != Type::remove_wins_set || is_in(cell(path)));
+    });
+  }
+  bool is_placeholder(const Path& value, Type type) const {
+    if (!is_empty(value)) return false;
+    if (value.type() == Type::map) return type == Type::tree;
+    if (value.type() == Type::list) {
+      return type == Type::tree || type == Type::log || type == Type::set || type == Type::remove_wins_set;
+    }
+    if (value.type() != Type::reg) return false;
+    const Value now = *register_value(value);
+    return now.is_null() || (now == Value(0) && type == Type::bounded_counter);
+  }
+
   std::vector<Live> marks_below(const Path& path) const {
     std::vector<Live> result;
     for (const Live& l : live()) {
@@ -735,6 +887,7 @@ class Replica {
   };
 
   Operation& add_place(Operation::Kind kind, const Path& path, std::size_t index) {
+    displace();
     std::optional<ElementName> left;
     if (index > 0) left = seen(path)[index - 1].place;
     const Tree tree(*this, path);
@@ -931,6 +1084,7 @@ class Replica {
   }
 
   Operation& add(Operation::Kind kind, const Path& path) {
+    displace();
     Operation& operation = pending.emplace_back();
     operation.kind = kind;
     operation.path = path;
@@ -1038,6 +1192,7 @@ class Replica {
   }
 
   const History* history_;
+  std::vector<Path> displaced_;  // by the write that has claimed its name
 };
 
 }  // namespace rejoin::specification

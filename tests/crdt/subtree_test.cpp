@@ -29,21 +29,21 @@ class Subtree : public testing::Test {
 };
 
 TEST_F(Subtree, hash_changes_with_every_write_below_a_child_and_with_no_other) {
-  EXPECT_EQ(hash_of_child(keys(), "a", Type::map), StateHash());
+  EXPECT_EQ(hash_of_child(keys(), "a"), StateHash());
   push("a", 1);
-  const StateHash first = hash_of_child(keys(), "a", Type::map);
+  const StateHash first = hash_of_child(keys(), "a");
   push("b", 1);
-  EXPECT_EQ(hash_of_child(keys(), "a", Type::map), first);
+  EXPECT_EQ(hash_of_child(keys(), "a"), first);
   change([](Transaction&, MapRef& keys) { return keys.map("a").list("items").remove(0); });
   push("a", 1);
-  EXPECT_NE(hash_of_child(keys(), "a", Type::map), first);
+  EXPECT_NE(hash_of_child(keys(), "a"), first);
 }
 
 TEST_F(Subtree, memory_grows_with_the_content) {
   push("small", "x");
   push("large", std::string(5000, 'x'));
-  EXPECT_LT(memory_of_child(keys(), "small", Type::map), 5000U);
-  EXPECT_GT(memory_of_child(keys(), "large", Type::map), 5000U);
+  EXPECT_LT(memory_of_child(keys(), "small"), 5000U);
+  EXPECT_GT(memory_of_child(keys(), "large"), 5000U);
 }
 
 TEST_F(Subtree, copy_replaces_what_has_expired_under_the_new_name) {
@@ -51,7 +51,7 @@ TEST_F(Subtree, copy_replaces_what_has_expired_under_the_new_name) {
   push("b", 2);
   expire("b", 10);
   set_time(document_, at(20));
-  change([](Transaction&, MapRef& keys) { return copy_child(keys, "a", "b", Type::map); });
+  change([](Transaction&, MapRef& keys) { return copy_child(keys, "a", "b"); });
   EXPECT_THAT(keys().map("b").list("items").values(), testing::ElementsAre(Value(1)));
   EXPECT_EQ(expiry_of_name(keys(), "b"), std::nullopt);
   EXPECT_TRUE(document_.check_invariants().ok());
@@ -71,7 +71,7 @@ TEST_F(Subtree, copy_leaves_out_what_has_expired_below_the_child) {
     return Status();
   });
   set_time(document_, at(20));
-  change([](Transaction&, MapRef& keys) { return copy_child(keys, "a", "b", Type::map); });
+  change([](Transaction&, MapRef& keys) { return copy_child(keys, "a", "b"); });
   EXPECT_THAT(keys().map("b").children(), testing::ElementsAre(Child{"items", Type::list}));
 }
 

@@ -10,7 +10,6 @@ import itertools
 import json
 import os
 import re
-import socket
 import subprocess
 import threading
 from contextlib import ExitStack, contextmanager
@@ -20,7 +19,7 @@ from types import SimpleNamespace
 import proxies
 import pytest
 from fastapi.testclient import TestClient
-from real_nodes import PROGRAM, ROOT, Node, wait_until
+from real_nodes import PROGRAM, ROOT, Node, reserved_address, wait_until
 
 import rejoin
 
@@ -32,14 +31,6 @@ TENANTS = ["acme", "globex"]
 def block(language):
     (text,) = re.findall(rf"```{language}\n(.*?)```", PAGE, re.DOTALL)
     return text
-
-
-def reserved_address(running):
-    """A node can bind it too, and others cannot."""
-    reservation = running.enter_context(socket.socket())
-    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    reservation.bind(("127.0.0.1", 0))
-    return f"127.0.0.1:{reservation.getsockname()[1]}"
 
 
 def add_tenant(name, address, first, *others):
@@ -121,8 +112,7 @@ def put(client, path, **body):
 
 
 def test_the_page_shows_the_code_of_the_example():
-    for part in block("python").split("\n\n")[2:]:
-        assert part in EXAMPLE.read_text()
+    assert block("python").partition("\n")[2] in EXAMPLE.read_text()
 
 
 def test_a_tenant_has_only_its_own_threads(cluster, worker):

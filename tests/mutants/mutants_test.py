@@ -6,6 +6,7 @@ import runpy
 import subprocess
 import sys
 import tempfile
+import tomllib
 import unittest
 from pathlib import Path
 from unittest import mock
@@ -95,6 +96,19 @@ class Mutants(unittest.TestCase):
                  "ab": {"replacement": "REJOIN_MUTATED(ab)"},
                  "c": {"replacement": "REJOIN_MUTATED(c) || REJOIN_MUTATED(a)"}}
         self.assertEqual(list(runpy.run_path(SCRIPT)["edits_for"](["a"], table)), ["a", "c"])
+
+    def test_an_entry_must_name_a_test_that_exists(self):
+        script = runpy.run_path(SCRIPT)
+        entry = tomllib.loads(script["TABLE"].read_text())["gate_is_ignored"]
+
+        def is_refused(tests):
+            found = script["disagreements"]({"gate_is_ignored": entry | {"tests": tests}})
+            return any("no test in" in line for line in found)
+
+        for tests in "replication.Core.", "replication.Overlay/CoreRemovedMembers":
+            self.assertFalse(is_refused(tests), tests)
+        for tests in "replication.Core.gone", "replication.CoreRemovedMembers", "none.Core", "crdt":
+            self.assertTrue(is_refused(tests), tests)
 
     def test_unknown_mutants_and_patches_are_named(self):
         done = self.run_script("--only", "no_such_bug")

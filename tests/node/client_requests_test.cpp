@@ -110,6 +110,7 @@ TEST_F(ClientRequests, a_repeated_write_is_done_once_even_after_an_undo_and_show
   const std::string add = R"({"op": "add", "path": "/n"})";
   const std::string guarded = once(2) + R"(, "if": [{"path": "/n", "exists": false}])";
   json first = apply(add, guarded);
+  EXPECT_EQ(first.erase("exclusive"), 1U) << "a repeat runs nothing, and does not have it";
   first["repeated"] = true;
   EXPECT_EQ(apply(add, guarded), first);
   EXPECT_EQ(apply(add, once(2)), first);

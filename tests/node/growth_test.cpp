@@ -166,6 +166,11 @@ const Operation operations[] = {
      [](std::size_t i) {
        return json{{"op", "insert"}, {"path", "/list:l"}, {"index", 0}, {"value", i}};
      }},
+    {"replace",
+     [](std::size_t i) {
+       return json{{"op", "replace"}, {"path", "/list:l"}, {"index", i / 2}, {"value", -1}};
+     },
+     push},
     {"move",
      [](std::size_t i) {
        return json{{"op", "move"}, {"path", "/list:l"}, {"from", i / 2}, {"to", i}};
@@ -423,6 +428,10 @@ const Command commands[] = {
        return json{{"space", "s"}, {"path", "/absent"}, {"holder", "b"}};
      },
      true},
+    {"reclaim_ownership",
+     [](const FullNode&) {
+       return json{{"space", "s"}};
+     }},
     {"held"},
     {"reapply_held",
      [](const FullNode&) {

@@ -67,7 +67,7 @@ TEST_F(InspectTest, tells_what_each_space_holds_and_takes) {
   auto found = inspect(directory_.path());
   ASSERT_TRUE(found.ok()) << found.error().to_string();
   EXPECT_TRUE(found->certain);
-  EXPECT_EQ(found->format, 6);
+  EXPECT_EQ(found->format, 7);
   EXPECT_EQ(found->commits, 2);
   EXPECT_EQ(found->database_bytes, std::filesystem::file_size(directory_.file("rejoin.db")));
   ASSERT_EQ(found->spaces.size(), 2u);
@@ -103,14 +103,6 @@ TEST_F(InspectTest, leaves_the_files_of_a_killed_process_as_they_are) {
   EXPECT_EQ(found->write_ahead_bytes,
             before.at("rejoin.commits-0").size() + before.at("rejoin.commits-1").size());
   EXPECT_TRUE(files_of(copy.path()) == before);
-}
-
-TEST_F(InspectTest, store_in_use_is_busy) {
-  auto storage = open();
-  fill(*storage);
-  auto found = inspect(directory_.path());
-  ASSERT_FALSE(found.ok());
-  EXPECT_EQ(found.error().code, ErrorCode::busy);
 }
 
 TEST_F(InspectTest, directory_without_a_store_is_not_found) {

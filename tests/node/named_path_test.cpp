@@ -12,8 +12,7 @@ TEST(NamedPath, without_a_type_is_whatever_is_there_as_json_shows_it) {
   Space space = must(a.open_space("s", {.durable = false}));
   must(space.transact([](Transaction& t) -> Status {
     must(t.root().counter("n").add(1));
-    must(t.root().reg("both").set(1));
-    return t.root().map("both").reg("below").set(2);
+    return t.root().map("map").reg("below").set(2);
   }));
   const auto found = [&](const char* text) {
     std::optional<Path> path;
@@ -24,10 +23,9 @@ TEST(NamedPath, without_a_type_is_whatever_is_there_as_json_shows_it) {
   EXPECT_EQ(found("/"), "/");
   EXPECT_EQ(found("/n"), "/counter:n");
   EXPECT_EQ(found("/counter:n"), "/counter:n");
-  EXPECT_EQ(found("/register:n"), "nothing");
-  EXPECT_EQ(found("/both"), "/map:both");
-  EXPECT_EQ(found("/register:both"), "/register:both");
-  EXPECT_EQ(found("/both/below"), "/map:both/register:below");
+  EXPECT_EQ(found("/text:n"), "nothing");
+  EXPECT_EQ(found("/map"), "/map:map");
+  EXPECT_EQ(found("/map/below"), "/map:map/register:below");
   EXPECT_EQ(found("/neither"), "nothing");
   EXPECT_EQ(found("/neither/below"), "nothing");
   EXPECT_FALSE(NamedPath::parse("no/slash"));
@@ -45,7 +43,7 @@ TEST(NamedPath, covers_what_is_under_its_name_only) {
   EXPECT_FALSE(covers("/a/b", "/a"));
   EXPECT_FALSE(covers("/a/b", "/a/c"));
   EXPECT_TRUE(covers("/counter:a", "/counter:a"));
-  EXPECT_FALSE(covers("/counter:a", "/register:a"));
+  EXPECT_TRUE(covers("/counter:a", "/register:a"));
 }
 
 }  // namespace named_path_test

@@ -194,9 +194,6 @@ TEST_F(NodeErase, over_the_admin_socket) {
   Member& member = start("a", true);
   write_secrets(*member.space);
   auto client = must(AdminClient::connect(member.node->admin_socket()));
-  const auto refused = client.call({{"command", "erase"}, {"space", "s"}, {"path", "/users/u18"}});
-  ASSERT_FALSE(refused.ok());
-  EXPECT_THAT(refused.error().message, HasSubstr("specify its type"));
   const auto erased = must(client.call({{"command", "erase"},
                                         {"space", "s"},
                                         {"path", "/users/u17"},

@@ -242,9 +242,8 @@ class Rights : public testing::Test {
   std::vector<Space> spaces;
 };
 
-TEST_F(Rights, a_node_that_answers_gives_what_another_asks_for) {
+TEST_F(Rights, a_node_gives_what_another_asks_for) {
   must(increment(spaces[0], 10));
-  must(spaces[0].answer_requests(stock()));
   expect_everywhere(10);
   const auto receipt = spaces[1].decrement_or_ask(stock(), 4, patience);
   ASSERT_TRUE(receipt) << receipt.error().to_string();
@@ -253,6 +252,21 @@ TEST_F(Rights, a_node_that_answers_gives_what_another_asks_for) {
   EXPECT_EQ(rights(spaces[1]), 0);
   EXPECT_EQ(rights(spaces[0]), 6);
   EXPECT_TRUE(look(spaces[1], [](BoundedCounterView c) { return c.all_requests().empty(); }));
+}
+
+TEST_F(Rights, a_fetch_fails_only_if_the_rights_are_gone_or_out_of_reach) {
+  must(increment(spaces[0], 10));
+  must(increment(spaces[2], 5));
+  expect_everywhere(15);
+  const Error gone = spaces[1].fetch_rights(stock(), 16, patience).error();
+  EXPECT_THAT(gone.message, HasSubstr("only 15 remain"));
+  EXPECT_FALSE(gone.is_retryable());
+  must(spaces[1].fetch_rights(stock(), 12, patience));
+  EXPECT_EQ(rights(spaces[1]), 12);
+  cut_off(1);
+  const Error away = spaces[1].fetch_rights(stock(), 13, milliseconds(100)).error();
+  EXPECT_THAT(away.message, HasSubstr("out of reach"));
+  EXPECT_TRUE(away.is_retryable());
 }
 
 TEST_F(Rights, what_is_paid_for_is_written_with_the_payment_or_not_at_all) {
@@ -286,6 +300,7 @@ TEST_F(Rights, nothing_but_a_grant_takes_from_a_budget) {
 
 TEST_F(Rights, what_was_asked_before_a_node_was_told_to_answer_is_answered_too) {
   must(increment(spaces[0], 10));
+  spaces[0].stop_answering(stock());
   expect_everywhere(10);
   must(spaces[1].transact([](Transaction& t) -> Status {
     const auto asked = t.root().bounded_counter("stock").ask(3);
@@ -439,6 +454,19 @@ TEST(RightsOnDisk, a_node_that_is_started_again_uses_and_gives_its_rights_under_
   EXPECT_TRUE(comes_to(at_a, [](BoundedCounterView c) { return c.value() == 2; }));
   EXPECT_EQ(a.counters().replica_ids_replaced, 0u);
   EXPECT_FALSE(at_b.decrement_or_ask(stock(), 1, milliseconds(100)));  // A keeps them
+}
+
+TEST(RightsOnDisk, a_node_that_spends_gets_half_of_the_rest_ahead_of_need) {
+  TempDirectory directory, other;
+  Node a = must(Node::open(quick_options("a", directory.path())));
+  Node b = must(Node::open(quick_options("b", other.path())));
+  Space at_a = must(a.open_space("s"));
+  Space at_b = must(b.open_space("s"));
+  connect_all({&a, &b});
+  must(increment(at_a, 110));
+  must(at_b.decrement_or_ask(stock(), 10, patience));
+  EXPECT_TRUE(comes_to(at_b, [](BoundedCounterView c) { return c.rights_here() == 50; }));
+  EXPECT_EQ(rights(at_a), 50);
 }
 
 TEST(RightsOnDisk, a_node_that_writes_as_soon_as_it_is_started_again_keeps_its_rights) {

@@ -3,13 +3,13 @@
 from contextlib import ExitStack
 
 from real_nodes import wait_until
-from redis_servers import RedisNode
+from redis_servers import LOCAL_RULES, RedisNode
 from resp import Connection
 
 # Before the partition; on A; on B; a read; its result on both. Each key is named for its case.
 CASES = [
     ("RPUSH pop a b", "LPOP pop", "LPOP pop", "LRANGE pop 0 -1", "b"),
-    ("RPUSH lset a", "LSET lset 0 x", "LSET lset 0 x", "LRANGE lset 0 -1", "x x"),
+    ("RPUSH lset a", "LSET lset 0 x", "LSET lset 0 x", "LRANGE lset 0 -1", "x"),
     ("RPUSH trim a", "LTRIM trim 1 0", "RPUSH trim x", "LRANGE trim 0 -1", "x"),
     ("RPUSH turn a b c", "RPOPLPUSH turn turn", "RPOPLPUSH turn turn", "LRANGE turn 0 -1", "c a b"),
     ("SADD add x y", "SADD add x", "DEL add", "SMEMBERS add", "x"),
@@ -38,7 +38,7 @@ def run(connection, commands):
 def test_each_case_converges_to_its_documented_result(tmp_path):
     before, on_a, on_b, reads, results = zip(*CASES, strict=True)
     with ExitStack() as stack:
-        nodes = [stack.enter_context(RedisNode(tmp_path, name)) for name in "ab"]
+        nodes = [stack.enter_context(RedisNode(tmp_path, name, LOCAL_RULES)) for name in "ab"]
         nodes[0].dial(nodes[1])
         a, b = (stack.enter_context(Connection(node.port)) for node in nodes)
 

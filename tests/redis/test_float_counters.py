@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from real_nodes import wait_until
 from redis_calls import call, pipeline
-from redis_servers import RedisNode, redis_server
+from redis_servers import LOCAL_RULES, RedisNode, redis_server
 from resp import Connection
 
 AMOUNTS = "0.1 0.2 -0.3 5000.1 1e-7 1.5e-20 0.000123456789 3 -3 1e17 -1e17 9.9e17 1e300 -1e300"
@@ -44,13 +44,14 @@ def test_one_node_replies_as_redis_does(node, tmp_path):
         assert replies[number] == expected[number], (number, request)
 
 
-def test_concurrent_costs_add_up_exactly(tmp_path):
+@pytest.mark.parametrize("rules", ["", LOCAL_RULES], ids=["exclusive", "local"])
+def test_concurrent_costs_add_up_exactly(tmp_path, rules):
     def spend(node):
         with Connection(node.port) as client:
             for _ in range(200):
                 pipeline(client, ["INCRBYFLOAT", "k", "0.25"], ["HINCRBYFLOAT", "h", "f", "0.5"])
 
-    with RedisNode(tmp_path, "a") as a, RedisNode(tmp_path, "b") as b:
+    with RedisNode(tmp_path, "a", rules) as a, RedisNode(tmp_path, "b", rules) as b:
         a.dial(b)
         with Connection(a.port) as on_a, Connection(b.port) as on_b:
             wait_until(lambda: call(on_a, "INCRBYFLOAT", "k", "0") and is_counter(on_a, "k"))
@@ -78,30 +79,15 @@ def test_other_interfaces_read_and_add_to_the_same_number(node):
     assert result["value"] == {"k": 0.3, "h": {"f": 2.5}}
 
 
-@pytest.mark.parametrize("path", ["/redis/k", "/redis/map:k", "/redis/register:k"])
+@pytest.mark.parametrize("path", ["/redis/k", "/redis/map:k", "/redis/list:k"])
 def test_an_erasure_leaves_neither_the_counter_nor_its_total(tmp_path, path):
     history = '[[spaces]]\nname = "redis"\nhistory = "full"\n'
     with RedisNode(tmp_path, config=history) as node, Connection(node.port) as client:
         pipeline(client, ["INCRBYFLOAT", "k", "0.5"], ["EXPIRE", "k", "600"])
         node.ask("erase", space="redis", path=path)
-        assert len(node.ask("erasures", space="redis")["erasures"]) == 2
+        assert len(node.ask("erasures", space="redis")["erasures"]) == 1
         assert call(client, "EXISTS", "k") == 0
         assert pipeline(client, ["INCRBYFLOAT", "k", "2"], ["TTL", "k"]) == ["2", -1]
-
-
-def test_erasing_a_typed_path_spares_other_types_under_its_name(node):
-    with Connection(node.port) as client:
-        call(client, "HSET", "k", "field", "kept")
-        node.ask("apply", space="redis", ops=[{"op": "set", "path": "/redis/k", "value": "x"}])
-        node.ask("erase", space="redis", path="/redis/register:k")
-        assert call(client, "HGET", "k", "field") == "kept"
-
-
-def test_erasing_a_removed_value_spares_a_later_one_of_another_type(node):
-    with Connection(node.port) as client:
-        pipeline(client, ["RPUSH", "k", "a"], ["DEL", "k"], ["INCRBYFLOAT", "k", "0.5"])
-        node.ask("erase", space="redis", path="/redis/list:k")
-        assert call(client, "GET", "k") == "0.5"
 
 
 def test_counters_and_their_ttls_may_exceed_memory(tmp_path):

@@ -1,4 +1,4 @@
-"""Three nodes take Redis writes on both sides of a partition, and lose none of them."""
+"""With local rules, nodes take all Redis writes on both sides of a partition, and lose none."""
 
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -6,7 +6,7 @@ from contextlib import ExitStack
 
 import redis
 from real_nodes import wait_until
-from redis_servers import RedisNode
+from redis_servers import LOCAL_RULES, RedisNode
 from resp import Connection
 
 PARTITION_SECONDS = 20  # four times peer_timeout_ms
@@ -49,7 +49,7 @@ def contents(client):
 
 def test_no_write_is_lost_except_concurrent_overwrites(tmp_path):
     with ExitStack() as stack:
-        nodes = a, b, c = [stack.enter_context(RedisNode(tmp_path, name)) for name in "abc"]
+        nodes = a, b, c = [stack.enter_context(RedisNode(tmp_path, n, LOCAL_RULES)) for n in "abc"]
         for one, other in (a, b), (a, c), (b, c):
             one.dial(other)
         clients = [redis.Redis("127.0.0.1", node.port, decode_responses=True) for node in nodes]

@@ -13,7 +13,9 @@ from resp import Connection
 @pytest.fixture(scope="module")
 def nodes(tmp_path_factory):
     folder = tmp_path_factory.mktemp("replicas")
-    with RedisNode(folder, "a") as a, RedisNode(folder, "b") as b:
+    rules = 'exclusive.local = ["local"]'
+    redis = 'require_token = false\ndatabases = ["redis", "local"]'
+    with RedisNode(folder, "a", rules, redis) as a, RedisNode(folder, "b", rules, redis) as b:
         a.dial(b)
         yield a, b
 
@@ -43,7 +45,8 @@ CONCURRENT = [
     ("SET k 10", "INCR k,INCR k", "INCRBY k 5", "GET k", "17"),
     ("INCRBY k 10", "SET k 100", "INCR k", "GET k", "101"),
     ("INCRBY k 10", "SET k text", "INCR k", "GET k", "text"),
-    ("SET k 10", "SET k 100", "INCR k", "GET k", "100"),
+    ("SET k 10", "SET k 100", "INCR k", "GET k", "101"),
+    ("", "SET k 100 NX,DECRBY k 25", "SET k 100 NX", "GET k", "75"),
     ("INCRBY k 10", "INCR k", "DEL k", "GET k", "1"),
     ("SET k x", "SET k a", "DEL k", "GET k", "a"),
     ("HSET k n 1", "HSET k f a,HINCRBY k n 1", "HSET k f b,HINCRBY k n 1", "HVALS k", ["b", "3"]),
@@ -63,7 +66,7 @@ CONCURRENT = [
     ("INCRBYFLOAT k 9.5", "INCRBYFLOAT k 0.25", "SET k text", "GET k", "text"),
     ("INCRBYFLOAT k 9.5", "INCRBYFLOAT k 0.25", "DEL k", "GET k", "0.25"),
     ("HSET k n 1", "HINCRBYFLOAT k n 0.5", "HINCRBYFLOAT k n 0.25", "HGETALL k", ["n", "1.75"]),
-    ("", "SET k a", "HSET k f b", "TYPE k", "string"),
+    ("", "SET k a", "HSET k f b", "TYPE k", "hash"),
     ("", "SET k a", "HSET k f b", "DEL k,EXISTS k", 0),
     ("SET k x", "EXPIRE k 100", "DEL k", "HSET k f v,TTL k", -1),
 ]
@@ -71,6 +74,7 @@ CONCURRENT = [
 
 def test_concurrent_commands_yield_what_the_table_specifies(nodes, clients):
     a, b = clients
+    assert [call(client, "SELECT", "1") for client in clients] == ["OK", "OK"]  # has local rules
     rows = [
         [f"{text} ".replace(" k ", f" k{i} ").replace(" k,", f" k{i},") for text in row[:4]]
         for i, row in enumerate(CONCURRENT)

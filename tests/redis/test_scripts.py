@@ -14,6 +14,7 @@ from resp import Connection
 
 OPEN = "require_token = false\n"
 TOO_SLOW = "ERR the script was stopped and undone, because it ran for more than"
+KILLED = "ERR Script killed by user"
 TOO_LARGE = "ERR the script was stopped and undone, because it needed more than"
 TOO_MUCH = "ERR the script was stopped and undone, because it wrote or published more than"
 
@@ -244,11 +245,13 @@ def test_a_cyclic_result_ends_at_a_depth(node):
 # ---- Limits ----
 
 
-def assert_stopped(client, subscriber, script, error):
+def assert_stopped(client, subscriber, script, error, meanwhile=lambda: None):
     call(client, "DEL", "written")
     call(subscriber, "SUBSCRIBE", "c")
     effects = "redis.call('SET', 'written', 1) redis.call('PUBLISH', 'c', 'early') "
-    assert run(client, effects + script).startswith(error)
+    client.send("EVAL", effects + script, "0")
+    meanwhile()
+    assert plain(client.receive()).startswith(error)
     assert pipeline(client, ["EXISTS", "written"], ["PUBLISH", "c", "late"])[0] == 0
     assert plain(subscriber.receive())[-1] == "late"
 
@@ -288,11 +291,31 @@ def test_the_limit_on_writes_and_messages(client, other, command):
     assert_stopped(client, other, script, TOO_MUCH)
 
 
+def test_commands_that_change_nothing_count_as_writes(tmp_path):
+    config, redis = 'memory_max = "80MB"', OPEN + "script_timeout_ms = 20000"
+    with RedisNode(tmp_path, config=config, redis=redis) as node, Connection(node.port) as client:
+        assert run(client, "while true do redis.call('DEL', 'k') end") == f"{TOO_MUCH} 39062 times"
+
+
+# ---- Long scripts ----
+
+HASTY = "script_timeout_ms = 50\n"
+ENDLESS = "while true do end"
+
+
 @pytest.fixture(scope="module")
 def hasty(tmp_path_factory):
-    redis = OPEN + "script_timeout_ms = 100"
-    with RedisNode(tmp_path_factory.mktemp("hasty"), redis=redis) as started:
+    with RedisNode(tmp_path_factory.mktemp("hasty"), redis=OPEN + HASTY) as started:
         yield started
+
+
+def wait_until_busy(connection):
+    wait_until(lambda: call(connection, "PING").startswith("BUSY"), "BUSY")
+
+
+def kill_script(node):
+    with Connection(node.port) as killer:
+        wait_until(lambda: call(killer, "SCRIPT", "KILL") == "OK", "the kill")
 
 
 SPARSE = "local t = {" + ", ".join(f"[{2**i}] = 1" for i in range(30)) + "} "
@@ -302,7 +325,7 @@ SLOW = [
     "while true do pcall(function() while true do end end) end",
     "local function f() while true do end end while true do xpcall(f, f) end",
     "while true do coroutine.resume(coroutine.create(function() while true do end end)) end",
-    "while true do redis.pcall('INCR', 'n') end",
+    "while true do redis.pcall('GET', 'n') end",
     ZEROS + "while s <= s do end",
     ZEROS + "coroutine.wrap(function() while s <= s do end end)()",
     ZEROS + "local t = {} for i = 1, 1e4 do t[i] = s end table.sort(t)",
@@ -311,7 +334,7 @@ SLOW = [
     "local s = ('a'):rep(1e6) for _ in s:gmatch('[' .. ('b'):rep(1e6) .. ']') do end",
     "local s = ('a'):rep(4e6) local p = s:sub(2e6) .. 'b' while true do s:find(p, 1, true) end",
     "while true do string.rep('', 2 ^ 31 - 1) end",
-    "table.insert({}, -2 ^ 31, 1)",
+    "while true do table.insert({}, -2 ^ 31, 1) end",
     SPARSE + "table.remove(t, 1)",
     SPARSE + "table.foreachi(t, math.randomseed)",
     "loadstring('local a return a' .. (' or a'):rep(1e5))",
@@ -319,10 +342,10 @@ SLOW = [
 
 
 @pytest.mark.parametrize("script", SLOW)
-def test_the_time_limit(hasty, script):
+def test_any_script_can_be_killed(hasty, script):
     with Connection(hasty.port) as client, Connection(hasty.port) as subscriber:
         before = hasty.cpu_seconds()
-        assert_stopped(client, subscriber, script, TOO_SLOW)
+        assert_stopped(client, subscriber, script, KILLED, lambda: kill_script(hasty))
         assert hasty.cpu_seconds() - before < 0.5
 
 
@@ -333,13 +356,110 @@ BUSY = """
     return redis.call('INCR', KEYS[1])"""
 
 
-def test_the_scripts_of_a_multi_share_the_time(hasty):
+def test_a_kill_undoes_the_whole_multi(hasty):
     with Connection(hasty.port) as client:
-        assert "ran for more than" in call(client, "SCRIPT", "LOAD", "return a" + " or a" * 10**5)
-        scripts = [["EVAL", BUSY, "1", "shared", "30"]] * 10
-        reply = pipeline(client, ["MULTI"], ["INCR", "shared"], *scripts, ["EXEC"])[-1]
-        assert reply.startswith("EXECABORT") and TOO_SLOW in reply
+        pipeline(client, ["MULTI"], ["INCR", "shared"], ["EVAL", ENDLESS, "0"])
+        client.send("EXEC")
+        kill_script(hasty)
+        reply = plain(client.receive())
+        assert reply.startswith("EXECABORT") and KILLED in reply
         assert call(client, "EXISTS", "shared") == 0
+
+
+def test_a_script_finishes_however_long_it_takes(tmp_path):
+    with (
+        RedisNode(tmp_path, config="acknowledge_within_ms = 2000", redis=OPEN + HASTY) as node,
+        Connection(node.port) as client,
+    ):
+        assert run(client, BUSY, "2100", keys=["done"]) == 1
+        assert node.log().count("other clients get BUSY") == 1
+
+
+@pytest.mark.parametrize("command", ["EVAL", "EVAL_RO"])
+def test_other_clients_get_busy(hasty, command):
+    with Connection(hasty.port) as client, Connection(hasty.port) as queuing:
+        pipeline(queuing, ["MULTI"], ["SET", "queued", "1"])
+        client.send(command, ENDLESS, "0")
+        with Connection(hasty.port) as other:
+            wait_until_busy(other)
+            for request in "GET k", "SET k v", "INFO", "WATCH k", "SCRIPT FLUSH", "SUBSCRIBE c":
+                assert call(other, *request.split()).startswith("BUSY "), request
+            assert "proto" in call(other, "HELLO", "2")
+            assert pipeline(other, ["MULTI"], ["DISCARD"], ["UNWATCH"]) == ["OK"] * 3
+            assert call(queuing, "EXEC").startswith(
+                "EXECABORT Transaction discarded because of: BUSY"
+            )
+            assert pipeline(other, ["SCRIPT", "KILL"], ["EXISTS", "queued"]) == ["OK", 0]
+        assert plain(client.receive()).startswith(KILLED)
+
+
+def test_waiting_clients_outlast_a_busy_script(hasty):
+    with (
+        Connection(hasty.port) as client,
+        Connection(hasty.port) as popping,
+        Connection(hasty.port) as other,
+    ):
+        with Connection(hasty.port) as leaving:
+            for each in leaving, popping:
+                each.send("BLPOP", "jobs", "0")
+            wait_until(lambda: call(other, "CLIENT", "LIST").count("flags=b") == 2)
+            client.send("EVAL", f"redis.call('RPUSH', 'jobs', 'undone') {ENDLESS}", "0")
+            wait_until_busy(other)
+        assert call(other, "PING").startswith("BUSY")
+        assert call(other, "SCRIPT", "KILL") == "OK"
+        wait_until(lambda: call(other, "CLIENT", "LIST").count("flags=b") == 1)
+        call(other, "RPUSH", "jobs", "kept")
+        assert plain(popping.receive()) == ["jobs", "kept"]
+
+
+def test_only_tokens_that_may_write_can_keep_a_node_busy_or_kill(tmp_path):
+    rules = rule("reader", "read", "redis") + rule("tenant", "write", "second")
+    rules += rule("writer", "write", "redis")
+    redis = HASTY + 'databases = ["redis", "second"]'
+    with RedisNode(tmp_path, config=rules, redis=redis) as node, Connection(node.port) as client:
+        call(client, "AUTH", token_of("reader"))
+        assert run(client, ENDLESS).startswith(TOO_SLOW)
+        with Connection(node.port) as tenant:
+            pipeline(tenant, ["AUTH", token_of("tenant")], ["SELECT", "1"])
+            call(client, "AUTH", token_of("writer"))
+            client.send("EVAL", ENDLESS, "0")
+            wait_until_busy(tenant)
+            assert call(tenant, "SCRIPT", "KILL").startswith("NOPERM")
+        with Connection(node.port) as other:
+            assert call(other, "SCRIPT", "KILL").startswith("NOAUTH")
+            for name, reply in ("reader", "NOPERM"), ("writer", "OK"):
+                assert call(other, "AUTH", token_of(name)) == "OK"
+                assert call(other, "SCRIPT", "KILL").startswith(reply)
+        assert plain(client.receive()).startswith(KILLED)
+
+
+@pytest.mark.parametrize("config", ["", 'memory_max = "80MB"'])
+def test_a_node_that_stops_undoes_a_busy_script(tmp_path, config):
+    with RedisNode(tmp_path, config=config, redis=OPEN + HASTY) as node:
+        with Connection(node.port) as client, Connection(node.port) as other:
+            call(client, "SET", "k", "kept")
+            client.send("EVAL", f"redis.call('SET', 'k', 'undone') {ENDLESS}", "0")
+            wait_until_busy(other)
+            node.stop()
+            assert plain(client.receive()).endswith("while the node was stopping")
+        with Connection(node.start().port) as client:
+            assert call(client, "GET", "k") == "kept"
+
+
+def test_a_script_removes_100_000_finished_jobs(tmp_path):
+    fill = """for i = ARGV[1], ARGV[1] + 9999 do
+        redis.call('HSET', KEYS[1] .. i, 'data', '{}') redis.call('ZADD', KEYS[1], i, i) end"""
+    trim = """for _, id in ipairs(redis.call('ZRANGE', KEYS[1], 0, -1)) do
+        local job = KEYS[1] .. id
+        redis.call('DEL', job, job .. ':logs', job .. ':dependencies', job .. ':processed',
+            job .. ':failed', job .. ':unsuccessful') end
+        return redis.call('ZREMRANGEBYRANK', KEYS[1], 0, -1)"""
+    keys = ["bull:order-confirmations:completed:"]
+    with RedisNode(tmp_path) as node, Connection(node.port) as client:
+        for first in range(0, 100_000, 10_000):
+            assert run(client, fill, str(first), keys=keys) is None
+        assert run(client, trim, keys=keys) == 100_000
+        assert call(client, "DBSIZE") == 0
 
 
 @pytest.mark.parametrize(("count", "milliseconds"), [(20, 40), (400, 2)])

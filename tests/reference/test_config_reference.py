@@ -16,6 +16,7 @@ TABLES = {
     "": "",
     "peers.NAME": '[peers.b]\nendpoint = "tcp://127.0.0.1:PORT"\n',
     "overlay": "[overlay]\n",
+    "exclusive": "[exclusive]\n",
     "metrics": "[metrics]\n",
     "http": "[http]\n",
     "wss": "[wss]\n",

@@ -39,6 +39,19 @@ TEST_F(CoreCensus, a_node_without_peers_collects_by_itself) {
   EXPECT_TRUE(all_forget());
 }
 
+TEST_F(CoreCensus, a_text_is_compacted_only_when_it_has_enough_removed_elements) {
+  w.add("a", {}, [&](CoreOptions& o) {
+    o.members = {"a"};
+    o.compact_after_removals = 5;
+    adjust(o);
+  });
+  write_text();
+  erase_middle();
+  EXPECT_FALSE(all_forget());
+  w.write("a", [](Transaction& t) { return t.root().text("t").remove(1, 1); });
+  EXPECT_TRUE(all_forget());
+}
+
 // Neither a report nor a finished batch prompts the collection.
 TEST_F(CoreCensus, a_node_without_peers_collects_in_an_ephemeral_space) {
   const auto as_only_member = [&](CoreOptions& o) {

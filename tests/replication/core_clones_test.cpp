@@ -290,8 +290,18 @@ TEST(CoreClones, a_confirmed_original_without_rights_keeps_its_id_when_a_clone_w
   w.run_for(seconds(5));
   ASSERT_TRUE(w.document("clone").self().is_kin_of(id));
 
+  // The shop must hear of the clone's id before its own report makes the clone yield.
+  bool has_clone_reported = false;
+  w.tap = [&, others = w.tap](const std::string& from, const Send& send) {
+    const transport::Message message = transport::decode(send.bytes).value();
+    const auto* report = std::get_if<transport::ClockReport>(&message.body);
+    if (report == nullptr) return others(from, send);
+    has_clone_reported |= from == "clone" && send.to == "shop" && report->space == "s";
+    return has_clone_reported || from != "shop" || send.to != "clone";
+  };
   w.heal();
   w.run_for(seconds(30));
+  ASSERT_TRUE(has_clone_reported);
   EXPECT_EQ(w.document("shop").self(), id);
   EXPECT_FALSE(w.document("clone").self().is_kin_of(id));
   w.tap = nullptr;

@@ -71,34 +71,37 @@ void draw_options(Dice& dice, CoreOptions& o) {
 }
 
 Status random_write(Dice& dice, Transaction& t) {
-  const auto name = [&] { return "n" + std::to_string(dice.below(5)); };
+  // Most names keep one type.
+  const auto name = [&](Type type) {
+    return (dice.chance(0.2) ? "n" : std::string(to_string(type))) + std::to_string(dice.below(5));
+  };
   for (std::uint64_t n = 1 + dice.below(4); n > 0; --n) {
     MapRef map = t.root();
-    if (dice.chance(0.5)) map = map.map(name());
+    if (dice.chance(0.5)) map = map.map(name(Type::map));
     Status status;
     switch (dice.below(10)) {
       case 0:
       case 1:
-        status = map.reg(name()).set(static_cast<std::int64_t>(dice.below(1000)));
+        status = map.reg(name(Type::reg)).set(static_cast<std::int64_t>(dice.below(1000)));
         break;
       case 2:
-        status = map.counter(name()).add(static_cast<std::int64_t>(dice.below(10)));
+        status = map.counter(name(Type::counter)).add(static_cast<std::int64_t>(dice.below(10)));
         break;
       case 3:
-        status = map.counter(name()).reset();
+        status = map.counter(name(Type::counter)).reset();
         break;
       case 4:
-        status = map.set(name()).add(static_cast<std::int64_t>(dice.below(5)));
+        status = map.set(name(Type::set)).add(static_cast<std::int64_t>(dice.below(5)));
         break;
       case 5:
-        status =
-            map.set(name(), Type::remove_wins_set).remove(static_cast<std::int64_t>(dice.below(5)));
+        status = map.set(name(Type::remove_wins_set), Type::remove_wins_set)
+                     .remove(static_cast<std::int64_t>(dice.below(5)));
         break;
       case 6:
-        status = map.flag(name()).set(dice.chance(0.5));
+        status = map.flag(name(Type::enable_flag)).set(dice.chance(0.5));
         break;
       case 7: {
-        ListRef list = map.list(name());
+        ListRef list = map.list(name(Type::list));
         if (list.size() > 0 && dice.chance(0.4)) {
           status = list.remove(dice.below(list.size()));
         } else {
@@ -107,13 +110,13 @@ Status random_write(Dice& dice, Transaction& t) {
         break;
       }
       case 8:
-        status = t.root().remove(name(), Type::map);
+        status = t.root().remove(name(Type::map), Type::map);
         break;
       default:
-        status = map.remove(name(), dice.chance(0.5) ? Type::reg : Type::list);
+        status = map.remove(name(dice.chance(0.5) ? Type::reg : Type::list));
         break;
     }
-    if (!status.ok()) return status;
+    if (!status.ok() && status.error().code != ErrorCode::wrong_type) return status;
   }
   return {};
 }

@@ -94,4 +94,19 @@ TEST(CoreDelete, needs_no_reachable_member_and_spares_the_member_list) {
   EXPECT_FALSE(world.core("a").delete_space(members_space, "", world.now_of("a")));
 }
 
+TEST(CoreDelete, a_space_refuses_writes_while_it_is_being_dropped) {
+  World world(1);
+  add_members(world);
+  world.isolate("b");
+  Core& core = world.core("a");
+  const auto write = [](Transaction& t) { return t.root().reg("k").set(1); };
+  ASSERT_TRUE(core.drop_space("gone", "b", world.now_of("a")));
+  const Result<Committed> refused = core.transact("gone", "", "", write, world.now_of("a"));
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, ErrorCode::busy);
+
+  core.cancel_drop("gone");
+  EXPECT_TRUE(core.transact("gone", "", "", write, world.now_of("a")));
+}
+
 }  // namespace rejoin::node::worlds::core_delete_test

@@ -176,8 +176,11 @@ TEST_F(CoreFleet, a_device_does_not_rebase_on_a_state_from_before_its_last_sync)
     chunk.total_bytes = old_state.size();
   });
   w.heal();
-  ASSERT_TRUE(w.converge("s", minutes(5)));
+  ASSERT_TRUE(w.run_until([&] { return w.core("shop").counters().rebases > 0; }, minutes(5)));
   EXPECT_TRUE(has_edited);
+  // The device now counts as current, so it must have the removal.
+  EXPECT_EQ(w.document("shop").root().text("note").to_string(), "ac");
+  ASSERT_TRUE(w.converge());
   w.check_everything();
   EXPECT_EQ(w.document("hub").root().text("note").to_string(), "ac");
 }
@@ -432,8 +435,17 @@ TEST_F(CoreFleetLeaf, an_old_sync_that_one_hub_confirms_late_does_not_make_it_st
   EXPECT_EQ(w.core("shop").counters().rebases, 0U);
 }
 
+// With frequent exchanges, anti-entropy would request a report in time.
 TEST_F(CoreFleetLeaf, it_stays_current_while_it_alone_writes_without_a_pause) {
-  start(patience);
+  const auto exchange_rarely = [](CoreOptions& options) {
+    options.exchange_interval = patience / 6;
+    options.peer_timeout = patience;
+    options.overlay->leaf = options.name == "shop";
+  };
+  add("hub", {}, exchange_rarely);
+  add("shop", {"hub"}, exchange_rarely);
+  insert("hub", 0, "ac");
+  ASSERT_TRUE(w.converge());
   w.network.latency_min = w.network.latency_max = milliseconds(100);
   for (const microseconds end = w.now + 2 * patience; w.now < end; w.run_for(milliseconds(50))) {
     w.put("shop", "busy", w.now.count());

@@ -78,13 +78,35 @@ TEST_F(CoreGrants, a_device_uses_the_grant_of_the_hub_that_it_keeps) {
 
   // The device hears last from the lagging hub, and is then accepted by the other.
   w.core(device).receive("lagging", outdated_hello, w.now_of(device));
+  ASSERT_TRUE(accepts_sibling());
   w.core(device).receive("hub", acceptance, w.now_of(device));
   w.core(device).tick(w.now_of(device));
+  EXPECT_FALSE(accepts_sibling()) << "it must not depend on another hello";
   w.drain(device);
   ASSERT_TRUE(connects(device));
   w.run_for(seconds(10));
   ASSERT_NE(state_of(sibling, "lagging"), DeviceStatus::State::revoked);
   EXPECT_FALSE(accepts_sibling());
+}
+
+TEST_F(CoreGrants, a_device_without_a_hub_takes_no_grant_from_its_sibling) {
+  ASSERT_NO_FATAL_FAILURE(start_site({"hub"}));
+  w.crash("hub");
+  const Grant everything{{.write = {"*"}, .space_bytes_max = 1}};
+  w.tap = [&](const std::string& from, const Send& send) {
+    transport::Message message = transport::decode(send.bytes).value();
+    auto* hello = std::get_if<transport::Hello>(&message.body);
+    if (from != sibling || send.to != device || hello == nullptr || !hello->self) return true;
+    hello->self->terms.grant = everything.encoded();
+    has_edited = true;
+    w.deliver(from, send.to, transport::encode(message));
+    return false;
+  };
+  w.start(device);
+  w.run_for(seconds(20));
+  ASSERT_TRUE(has_edited);
+  ASSERT_TRUE(accepts_sibling());
+  EXPECT_FALSE(w.core(device).grant()->permissions.may_write("other"));
 }
 
 }  // namespace rejoin::node::worlds::core_grants_test

@@ -85,7 +85,9 @@ TEST(Grant, is_decoded_as_it_was_encoded_and_may_be_extended) {
 }
 
 TEST(Grant, a_truncated_one_is_refused_unless_it_ends_as_release_0_2_0_stored_it) {
-  std::string bytes = grant.encoded();
+  Grant old = grant;
+  old.permissions.sole.clear();
+  std::string bytes = old.encoded();
   // The proof, its hub, the hubs and the other keys.
   constexpr int added_bytes = 4;
   for (int i = 1; i < added_bytes; ++i) {
@@ -93,7 +95,7 @@ TEST(Grant, a_truncated_one_is_refused_unless_it_ends_as_release_0_2_0_stored_it
     EXPECT_EQ(Grant::decode(bytes), std::nullopt) << i;
   }
   bytes.pop_back();
-  EXPECT_EQ(Grant::decode(bytes), grant);
+  EXPECT_EQ(Grant::decode(bytes), old);
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     EXPECT_EQ(Grant::decode(bytes.substr(0, size)), std::nullopt) << size;
   }

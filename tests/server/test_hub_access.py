@@ -87,6 +87,7 @@ def test_only_an_administrator_manages_devices_and_held_writes(fleet):
         "remove_device": {"name": SHOP},
         "confirm_restore": {},
         "reclaim_rights": {"space": SHOP, "path": "/mine/budget", "holder": SHOP},
+        "reclaim_ownership": {"space": SHOP},
     }
     for name in RESTRICTED:
         for command, fields in (requests | only_refused).items():

@@ -54,7 +54,7 @@ def outside(draw):
             [put("/t/ab", secret)],
             [op("create", "/t"), put("/t/b/y", secret)],
             [op("create", "/sessions"), turn("theirs", secret)],
-            [op("set", "/register:t", value=secret)],
+            [op("set", "/register:ta", value=secret)],
             [put("/t/b/x", secret), op("delete", "/t/b")],
             [put("/t/c/x", secret), op("expire", "/t/c", in_ms=10**9)],
             [put(f"/t/n{i}", secret) for i in range(1100)],
@@ -149,7 +149,7 @@ class World:
             "confirm_restore",
         ]:
             yield command, {"never": "runs"}
-        for command in ["reapply_held", "discard_held", "reclaim_rights"]:
+        for command in ["reapply_held", "discard_held", "reclaim_rights", "reclaim_ownership"]:
             yield command, space | {"never": "runs"}
         for command in ["drop_space", "delete_space", "repair_space"]:
             yield command, space | {"never": "runs"}
@@ -277,7 +277,7 @@ def test_a_watch_reports_every_kind_of_change_that_arrives_with_an_ancestor(fold
         op("flag", "/t/a/flag", on=True),
         op("flag", "/t/a/flag", on=False),
         op("create", "/t/a/list:empty"),
-        op("create", "/t/a/empty"),
+        put("/t/a/empty", {}),
         op("delete", "/t/a/empty"),
         put("/t/a/large", {f"k{i}": i for i in range(11_000)}),
         put("/t/a/large/k1", "changed"),

@@ -87,6 +87,7 @@ def rows(events: dict[str, str], token: str) -> Iterator[Row]:
         yield command, {}, set()
     for command in ["drop_space", "delete_space", "repair_space", "reapply_held", "discard_held"]:
         yield command, space | {"never": "runs"}, {"root"}
+    yield "reclaim_ownership", space | {"never": "runs"}, {"root"}
     for command in ["open", "close_space", "wait_members"]:
         yield command, space, {"root", "keeper"}
     yield "apply", space | {"ops": [put("/shared", 1)], "defaults": True}, {"root", "keeper"}

@@ -88,7 +88,9 @@ def test_watches_and_long_polls_do_not_delay_a_stop(folder, dns):
 
 @isolated
 def test_writes_that_no_peer_has_are_handed_over(folder, dns):
-    a, b = start_cluster(folder, dns, 2, SHUTDOWN_TIMEOUT_MS="100s", LINK_BYTES_PER_SECOND="200kB")
+    timeouts = {"SHUTDOWN_TIMEOUT_MS": "100s", "PEER_TIMEOUT_MS": "100s"}
+    a, b = start_cluster(folder, dns, 2, LINK_BYTES_PER_SECOND="200kB", **timeouts)
+    assert a.value("/k0") is None  # an empty space is served once the peer has reported on it
     set_links(a, [b], up=False)
     values = {f"k{i}": random.Random(i).randbytes(20_000).hex() for i in range(20)}
     for name, value in values.items():

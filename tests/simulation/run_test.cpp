@@ -96,6 +96,8 @@ TEST(Run, seeds_of_sorted_sets_pass) { expect_seeds_pass("sorted_sets", 10); }
 TEST(Run, seeds_of_many_spaces_pass) { expect_seeds_pass("many_spaces", 10); }
 TEST(Run, seeds_of_dormant_spaces_pass) { expect_seeds_pass("dormant_spaces", 20); }
 TEST(Run, seeds_of_large_backlogs_pass) { expect_seeds_pass("large_backlogs", 20); }
+TEST(Run, seeds_of_exclusive_pass) { expect_seeds_pass("exclusive", 3); }
+TEST(Run, seeds_of_exclusive_overlay_pass) { expect_seeds_pass("exclusive_overlay", 1); }
 TEST(Run, seeds_of_spending_pass) { expect_seeds_pass("spending", 10); }
 TEST(Run, seeds_of_tiny_memory_pass) { expect_seeds_pass("tiny_memory", 4); }
 TEST(Run, seeds_of_device_backlogs_pass) { expect_seeds_pass("device_backlogs", 60); }

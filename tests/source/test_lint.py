@@ -21,6 +21,20 @@ def commit_all(folder):
     git(folder, "commit", "-m", "baseline")
 
 
+def test_since_omits_only_unchanged_files_under_unchanged_settings(tmp_path):
+    names = ["changed.cpp", "same.cpp", "untracked.cpp"]
+    for name in (*names[:2], ".clang-tidy"):
+        (tmp_path / name).write_text("")
+    commit_all(tmp_path)
+    for name in names[::2]:
+        (tmp_path / name).write_text("// new\n")
+    files = [tmp_path / name for name in names]
+    changed_since = runpy.run_path(str(LINT))["changed_since"]
+    assert changed_since("HEAD", files, tmp_path) == files[::2]
+    (tmp_path / ".clang-tidy").write_text("Checks: '*'\n")
+    assert changed_since("HEAD", files, tmp_path) == files
+
+
 def test_files_of_the_baseline_are_exempt_even_when_moved(tmp_path):
     for name in ("changed.cpp", "moved.cpp"):
         (tmp_path / name).write_text(f"// {name}\n" * 20)

@@ -116,7 +116,7 @@ INSTANTIATE_TEST_SUITE_P(Disks, OnDemand,
                          testing::Values(simulation::DiskStore::model,
                                          simulation::DiskStore::sqlite));
 
-// ---- Format 6 ----
+// ---- The indexes ----
 
 struct OpenStore {
   explicit OpenStore(SqliteOptions options) {
@@ -165,7 +165,7 @@ std::set<std::int64_t> formats_after_crashes(SqliteVfs& disk, const SqliteOption
     SqliteOptions rebooted = options;
     rebooted.boot_id = "second boot";
     const OpenStore store(rebooted);
-    EXPECT_TRUE(format == 6 || store.loaded.size() == all.size()) << "a catalog in format 5";
+    EXPECT_TRUE(format == 7 || store.loaded.size() == all.size()) << "a catalog in format 5";
     EXPECT_EQ(hashes_of(store.storage->load().value()), all);
   }
   return formats;
@@ -186,7 +186,7 @@ TEST_P(CatalogFormat, no_crash_leaves_a_catalog_in_format_5) {
       (void)write_catalog(**storage);
     }
   };
-  EXPECT_EQ(formats_after_crashes(disk, options, all, upgrade), (std::set<std::int64_t>{5, 6}));
+  EXPECT_EQ(formats_after_crashes(disk, options, all, upgrade), (std::set<std::int64_t>{5, 7}));
   ASSERT_EQ(OpenStore(options).loaded.size(), 1u);
 }
 
@@ -205,7 +205,7 @@ TEST(Catalog, a_snapshot_that_was_copied_before_the_first_catalog_is_converted) 
   files["/store/rejoin.db"] = snapshot;
   disk.replace_contents(files);
   EXPECT_EQ(OpenStore(on(disk)).loaded.size(), 4u);
-  EXPECT_EQ(format_of(on(disk)), 6);
+  EXPECT_EQ(format_of(on(disk)), 7);
 }
 
 TEST(Catalog, a_doubt_lasts_until_the_catalog_and_the_system_spaces_have_new_ids) {
@@ -256,14 +256,14 @@ class CatalogTools : public testing::Test {
 };
 
 TEST_F(CatalogTools, inspection_shows_all_spaces_but_not_the_catalog) {
-  EXPECT_EQ(inspected(directory_.path(), 6), all_);
+  EXPECT_EQ(inspected(directory_.path(), 7), all_);
   EXPECT_EQ(inspect(directory_.path()).value().spaces.size(), 30u);
 }
 
 TEST_F(CatalogTools, scrubbing_keeps_the_catalog) {
   ASSERT_TRUE(OpenStore(options_).storage->scrub());
   EXPECT_EQ(OpenStore(options_).loaded.size(), 1u);
-  EXPECT_EQ(inspected(directory_.path(), 6), all_);
+  EXPECT_EQ(inspected(directory_.path(), 7), all_);
 }
 
 TEST_F(CatalogTools, a_restore_keeps_the_catalog_and_gives_another_node_new_ids) {
@@ -285,7 +285,7 @@ TEST_F(CatalogTools, a_restore_keeps_the_catalog_and_gives_another_node_new_ids)
   const auto restored = restore_backup(descriptor, "backup", target.path(), "b", go_on);
   ::close(descriptor);
   EXPECT_EQ(restored.value().spaces.size(), 30u);
-  EXPECT_EQ(inspected(target.path(), 6), all_);
+  EXPECT_EQ(inspected(target.path(), 7), all_);
   const OpenStore copy({.directory = target.path()});
   EXPECT_EQ(copy.loaded.size(), 1u);
   const auto space = copy.storage->cell_store()->load_space("user-7").value();

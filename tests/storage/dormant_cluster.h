@@ -32,6 +32,8 @@ class DormantCluster : public ::testing::Test {
     std::int64_t clock_skew_millis = 0;
     bool is_in_doubt = false;
     bool is_cut_off = false;
+    bool is_disk_stalled = false;
+    std::shared_ptr<const PersistBatch> writing;
     std::vector<Notice> notices;
   };
 
@@ -56,6 +58,7 @@ class DormantCluster : public ::testing::Test {
   void start(const std::string& name) {
     Machine& machine = machines.at(name);
     machine.core.reset();
+    machine.writing.reset();
     machine.options.random_seed[0] = ++starts_;
     const auto cache = std::make_shared<CellCache>();
     machine.disk.set_loads_on_demand(true);
@@ -143,10 +146,10 @@ class DormantCluster : public ::testing::Test {
         load.prefetch.read();
         machine.core->loaded(std::move(load), now(name));
       }
-      if (outputs.batch)
-        machine.core->persisted(outputs.batch->ticket, machine.disk.write(*outputs.batch),
-                                now(name));
-      has_written = outputs.batch || !outputs.loads.empty();
+      if (outputs.batch) machine.writing = std::move(outputs.batch);
+      const auto batch = machine.is_disk_stalled ? nullptr : std::exchange(machine.writing, {});
+      if (batch) machine.core->persisted(batch->ticket, machine.disk.write(*batch), now(name));
+      has_written = batch || !outputs.loads.empty();
     }
   }
 

@@ -8,6 +8,7 @@
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/types/bounded_counter.h"
 #include "rejoin/crdt/types/log.h"
+#include "rejoin/crdt/types/text.h"
 
 namespace rejoin::node::dormant_spaces_test {
 
@@ -31,6 +32,15 @@ class DormantSpaces : public DormantCluster {
   Status remove_key(const std::string& name) {
     return write(name, "t", [](Transaction& t) { return t.root().remove("k", Type::reg); });
   }
+  // Unlike the removal of a key, this is collected only after stability rounds.
+  void remove_element(const std::string& name) {
+    ASSERT_TRUE(
+        write(name, "t", [](Transaction& t) { return t.root().text("x").insert(0, "ab"); }));
+    ASSERT_TRUE(write(name, "t", [](Transaction& t) { return t.root().text("x").remove(0, 1); }));
+  }
+  bool sends_tally() {
+    return run_until([&, before = bytes_sent["census"]] { return bytes_sent["census"] > before; });
+  }
   std::uint64_t woken(const std::string& name) { return core(name).counters().spaces_woken; }
 };
 
@@ -51,6 +61,20 @@ TEST_F(DormantSpaces, an_idle_space_leaves_memory_and_wakes_with_its_state) {
   EXPECT_EQ(read("a", "t").root().reg("k").get(), Value(7));
   put("a", "t", 8);
   EXPECT_EQ(status("a", "t").clock.size(), 1U) << "it took a new replica id";
+}
+
+TEST_F(DormantSpaces, a_space_stays_awake_until_its_writes_are_durable) {
+  start_all({"a"});
+  put("a", "t", 7);
+  machines["a"].is_disk_stalled = true;
+  put("a", "t", 8);
+  run_for(minutes(1));
+  EXPECT_FALSE(status("a", "t").dormant);
+
+  machines["a"].is_disk_stalled = false;
+  run_for(seconds(1));
+  ASSERT_TRUE(falls_asleep());
+  EXPECT_EQ(read("a", "t").root().reg("k").get(), Value(8));
 }
 
 TEST_F(DormantSpaces, a_node_with_few_spaces_stores_no_catalog) {
@@ -429,25 +453,37 @@ TEST_F(DormantSpaces, a_round_continues_when_a_member_returns) {
   for (const char* name : {"a", "b"}) EXPECT_FALSE(read(name, "t").remembers_removals());
 }
 
+// The replicas are equal, so only their own deadlines wake them.
+TEST_F(DormantSpaces, a_round_continues_when_a_member_returns_that_has_all_writes) {
+  start_all({"a", "b"});
+  remove_element("a");
+  ASSERT_TRUE(sends_tally());
+  ASSERT_EQ(status("a", "t").hash, status("b", "t").hash);
+  machines["b"].is_cut_off = true;
+  run_for(minutes(5));
+  machines["b"].is_cut_off = false;
+  run_for(minutes(5));
+  for (const char* name : {"a", "b"}) EXPECT_FALSE(read(name, "t").remembers_removals()) << name;
+}
+
 TEST_F(DormantSpaces, a_member_that_missed_the_end_of_a_round_collects_when_it_returns) {
-  for (int cut_after = 0; cut_after < 8; ++cut_after) {
+  for (int cut_after = 0;; ++cut_after) {
+    ASSERT_LT(cut_after, 100) << "the rounds never end";
     machines.clear();
     configure({"a", "b"});
     machines["b"].options.dormant_after = seconds(1);
     machines["a"].options.dormant_after = hours(1);
     for (const char* name : {"a", "b"}) start(name);
-    put("a", "t", 1);
-    ASSERT_TRUE(remove_key("a"));
-    run_for(seconds(30));
-    for (int messages = 0; messages <= cut_after; ++messages) {
-      run_until([&, before = bytes_sent["census"]] { return bytes_sent["census"] > before; },
-                seconds(30));
+    remove_element("a");
+    for (int tallies = 0; tallies <= cut_after; ++tallies) {
+      if (sends_tally()) continue;
+      EXPECT_GT(tallies, 0);
+      return;  // every tally has been the last one before a cut
     }
     machines["b"].is_cut_off = true;
     run_for(minutes(1));
     machines["b"].is_cut_off = false;
-    EXPECT_TRUE(run_until([&] { return status("b", "t").touches == 0; })) << cut_after;
-    run_for(minutes(1));
+    run_for(minutes(2));
     EXPECT_FALSE(read("b", "t").remembers_removals()) << cut_after;
   }
 }

@@ -339,10 +339,10 @@ TEST(SnapshotMigration, survives_a_power_loss_at_any_moment) {
       disk.lose_power(static_cast<simulation::UnsyncedWrites>(policy), random);
       formats.insert(query(disk, "PRAGMA user_version"));
       ASSERT_EQ(contents_of(on(disk)).value(), model);
-      ASSERT_EQ(query(disk, "PRAGMA user_version"), 6);
+      ASSERT_EQ(query(disk, "PRAGMA user_version"), 7);
     }
   }
-  EXPECT_EQ(formats, (std::set<std::int64_t>{3, 6}));
+  EXPECT_EQ(formats, (std::set<std::int64_t>{3, 7}));
 }
 
 TEST(SnapshotMigration, waits_for_room_while_the_store_keeps_working) {
@@ -358,7 +358,7 @@ TEST(SnapshotMigration, waits_for_room_while_the_store_keeps_working) {
   const PersistBatch batch = checkpoint_of(noisy_cells(1000, 3));
   ASSERT_TRUE(store->write(batch));
   play(model, batch);
-  EXPECT_EQ(store->format(), 6);
+  EXPECT_EQ(store->format(), 7);
   EXPECT_EQ(contents_of(*store).value(), model);
 }
 

@@ -217,7 +217,7 @@ TEST(SqliteStore, newer_format_is_refused_with_both_versions) {
   ASSERT_FALSE(store.ok());
   EXPECT_EQ(store.error().code, ErrorCode::unsupported_version);
   EXPECT_NE(store.error().message.find("77"), std::string::npos);
-  EXPECT_NE(store.error().message.find("up to 6"), std::string::npos);
+  EXPECT_NE(store.error().message.find("up to 7"), std::string::npos);
 }
 
 TEST(SqliteStore, an_impossible_format_is_damage) {
@@ -254,7 +254,7 @@ TEST(SqliteStore, older_format_is_read_and_becomes_the_present_one_with_the_next
   open_or_fail(at(directory.path()));
   EXPECT_EQ(format("PRAGMA user_version"), 1);
   write_to(directory.path(), one_record("s", "an event"));
-  EXPECT_EQ(format("PRAGMA user_version"), 6);
+  EXPECT_EQ(format("PRAGMA user_version"), 7);
   EXPECT_NE(open_or_fail(at(directory.path())), nullptr);
 }
 

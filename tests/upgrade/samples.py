@@ -8,6 +8,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from itertools import pairwise
 from pathlib import Path
 from unittest.mock import patch
 
@@ -42,13 +43,30 @@ def as_in_first_release(expected: dict) -> dict:
     return expected
 
 
+def with_whole_float_counters(expected: dict) -> dict:
+    """0.3.0 counted two parts of a float counter as two writes.
+
+    Each authored event adds to one. So do two Redis commands before it, with three writes each,
+    and the one that follows a node's six writes to the shared values.
+    """
+    commands = 0
+    for event, older in pairwise(expected.get("history", ())):
+        if event[2] in ("checkpointed", "logged", "unsent-a", "unsent-b"):
+            event[3], commands = event[3] - 1, 2
+        elif commands and event[3] == 3:
+            event[3], commands = 2, commands - 1
+        elif (event[3], older[3]) == (3, 6):
+            event[3] = 2
+    return expected
+
+
 class Sample:
     """`expected` is what the release itself read. `nodes` are not started."""
 
     def __init__(self, folder: Path, release: str, days_later: int) -> None:
         self.folder = folder
         self.release = release
-        hook = as_in_first_release if release == "0.1.0" else None
+        hook = {"0.1.0": as_in_first_release, "0.3.0": with_whole_float_counters}.get(release)
         self.expected = json.loads((folder / "expected.json").read_text(), object_hook=hook)
         now = self.expected["time"] + 60 + days_later * 86_400
         self.seconds_ahead = now - int(time.time())  # of the nodes' clock

@@ -13,7 +13,7 @@ def test_a_store_of_a_newer_release_is_refused_and_kept(fleet: Fleet, file: str)
     node.write(put("/kept", 1))
     node.stop()
     [(version,)] = node.sql("PRAGMA user_version", file)
-    newer = max(version, 6) + 1 if file == "rejoin.db" else version + 1
+    newer = version + 1
     node.sql(f"PRAGMA user_version = {newer}", file)
     before = (node.directory / file).read_bytes()
     refusal = node.refusal()

@@ -1,5 +1,6 @@
 """This build opens the stores that each release wrote."""
 
+import itertools
 import shutil
 
 import pytest
@@ -63,7 +64,11 @@ def test_a_store_is_continued(unpack, release):
         once = {"client": "unsent-a", "number": 1}
         assert a.ask("apply", space="s", ops=[put("/again", 1)], once=once)["repeated"]
         # Each node has the rights to four, once its peer has confirmed that they are unspent.
-        spend = {"space": "s", "ops": [op("add", "/bounded_counter:seats", amount=-4)]}
+        seats = "/bounded_counter:seats"
+        query = {"space": "s", "paths": [{"path": seats, "as": "rights"}]}
+        for node in a, b:
+            wait_until(lambda n=node: n.ask("read", **query)["results"][0]["value"]["here"] == 4)
+        spend = {"space": "s", "ops": [op("add", seats, amount=-4)]}
         for node in a, b:
             wait_until(lambda n=node: n.answer("apply", **spend)["ok"], "the rights")
         a.wait_for("s", "/seats", 0)
@@ -77,6 +82,9 @@ def test_a_store_is_continued(unpack, release):
         assert float(*call_redis(b, ["GET", "checkpointed:float"])) == float(total) + 0.5
     write_everything(a, "later", NEWEST if release in since("0.2.0") else "0.1.1")
     a.write("s", op("splice", "/checkpointed/text:text", text="new "))
+    # A node that has fetched an attachment records that in the space, which changes its hash.
+    for node, reference in itertools.product([a, b], contents.attachments(a)):
+        node.ask("attachment", space="s", reference=reference, peers=1, timeout_ms=60_000)
     contents.wait_for_sync([a, b])
     assert "new " in b.get("s", "/checkpointed/text")
     expected = contents.read(a, sample.expected["alone"]["a"])

@@ -65,8 +65,8 @@ export class Client {
   }
 
   /** Opens a space at each URL. Unless it is open already, that requires `may = "operate"`. */
-  async open(name: string, { wait, note, ...settings }: SpaceOptions & OpenSettings = {}): Promise<Space> {
-    const space = this.space(name, { wait, note });
+  async open(name: string, { wait, note, exclusive, ...settings }: SpaceOptions & OpenSettings = {}): Promise<Space> {
+    const space = this.space(name, { wait, note, exclusive });
     try {
       await this.#transport.open({ space: name, ...settings });
     } catch (error) {

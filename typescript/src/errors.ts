@@ -36,6 +36,11 @@ export class Conflict extends RejoinError {
   override name = "Conflict";
 }
 
+/** A budget or bounded counter has the amount, but its holders are unreachable. The code is `out_of_range`. */
+export class OutOfReach extends RejoinError {
+  override name = "OutOfReach";
+}
+
 /** A wait timed out. If `response.dot` is set, the write is committed and must not be repeated. */
 export class Timeout extends RejoinError {
   override name = "Timeout";
@@ -73,15 +78,16 @@ const classes: Record<string, typeof RejoinError> = {
 
 export interface ErrorResponse {
   [field: string]: unknown;
-  error: { code: string; message: string; where?: string };
+  error: { code: string; message: string; where?: string; retryable?: boolean };
 }
 
 export function errorOf(response: ErrorResponse): RejoinError {
-  const { code, message, where } = response.error;
+  const { code, message, where, retryable } = response.error;
+  const kind = code === "out_of_range" && retryable ? OutOfReach : (classes[code] ?? RejoinError);
   const advice = response.dot ? "; the write is committed, so do not repeat it" : "";
   const error = response.behind
     ? new CausalTimeout("causal_timeout", message, where)
-    : new (classes[code] ?? RejoinError)(code, message + advice, where);
+    : new kind(code, message + advice, where);
   error.response = response;
   return error;
 }

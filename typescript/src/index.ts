@@ -13,6 +13,7 @@ export {
   Forbidden,
   NotFound,
   OutcomeUnknown,
+  OutOfReach,
   RejoinError,
   Timeout,
   Unauthorized,
@@ -22,5 +23,5 @@ export type { StreamOptions, Subscription } from "./http/subscription.js";
 export type { CallOptions } from "./http/transport.js";
 export type { Scalar, Value } from "./json.js";
 export type { Requests, Responses, Schemas } from "./protocol.js";
-export type { Space, SpaceOptions, Transaction, WriteOptions } from "./space.js";
+export type { Exclusivity, Space, SpaceOptions, Transaction, WriteOptions } from "./space.js";
 export type { Storable } from "./storable.js";

@@ -28,7 +28,8 @@ export class OffloadingSpace extends Space {
       throw invalid('expected a space, such as client.space("name") or await client.open("name")');
     }
     if (!(offloadAbove >= inlineLengthMax)) throw invalid(`expected at least ${inlineLengthMax}`, "offloadAbove");
-    super(space.client, space.name, space.options);
+    // The adapters merge concurrent writes, so they never wait for ownership or fetch rights.
+    super(space.client, space.name, { ...space.options, exclusive: "local" });
     this.#above = offloadAbove;
   }
 

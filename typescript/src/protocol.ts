@@ -52,7 +52,7 @@ export const readCommands: readonly string[] = [
 export interface components {
   schemas: {
     add_float_operation: {
-      amount: number;
+      amount: components["schemas"]["amount"];
       op: "add_float";
       path: string;
     };
@@ -150,6 +150,7 @@ export interface components {
       /** Default: "" */
       prefix?: string;
       to?: number;
+      unchanged_since?: string;
     };
     conditions: components["schemas"]["condition"][];
     create_node_operation: {
@@ -328,6 +329,7 @@ export interface components {
       | components["schemas"]["exclude_operation"]
       | components["schemas"]["push_operation"]
       | components["schemas"]["insert_operation"]
+      | components["schemas"]["replace_operation"]
       | components["schemas"]["move_operation"]
       | components["schemas"]["erase_operation"]
       | components["schemas"]["within_operation"]
@@ -465,6 +467,14 @@ export interface components {
     remove_operation: {
       op: "remove";
       path: string;
+    };
+    replace_operation: {
+      /** Default: false */
+      from_end?: boolean;
+      index: number;
+      op: "replace";
+      path: string;
+      value: components["schemas"]["json"];
     };
     reset_operation: {
       op: "reset";
@@ -609,6 +619,7 @@ export interface components {
         after?: string;
         /** Default: false */
         defaults?: boolean;
+        exclusive?: "preferred" | "required" | "local";
         if?: components["schemas"]["conditions"];
         /** Default: "" */
         note?: string;
@@ -886,6 +897,10 @@ export interface components {
         wait?: components["schemas"]["safety"];
         write: string;
       };
+      /** Take a space from an owner that is gone, at the risk of repeating its exclusive writes */
+      reclaim_ownership: {
+        space: string;
+      };
       /** Take the escrow rights of a node that is gone, at the risk of overspending */
       reclaim_rights: {
         holder: string;
@@ -1120,7 +1135,7 @@ export interface components {
       };
       /** Return the access rule of the caller's token */
       whoami: Record<string, never>;
-      /** Show the events that produced a value */
+      /** Show the writes that produced a value, and those that it superseded */
       why: {
         /** Default: "/" */
         path?: string;
@@ -1141,6 +1156,7 @@ export interface components {
       };
       apply: {
         dot: components["schemas"]["dot"] | null;
+        exclusive?: boolean;
         /** The id of the request, if it had one. */
         id?: unknown;
         ok: boolean;
@@ -1512,6 +1528,11 @@ export interface components {
         ok: boolean;
         token: string;
       };
+      reclaim_ownership: {
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        ok: boolean;
+      };
       reclaim_rights: {
         dot: components["schemas"]["dot"] | null;
         /** The id of the request, if it had one. */
@@ -1838,6 +1859,7 @@ export interface components {
       };
       why: {
         begins_ms?: number;
+        history: boolean;
         /** The id of the request, if it had one. */
         id?: unknown;
         ok: boolean;
@@ -1854,6 +1876,13 @@ export interface components {
           path: string;
           value: components["schemas"]["value"];
           values?: components["schemas"]["value"][];
+        }[];
+        superseded: {
+          by: components["schemas"]["commit"] | null;
+          json: components["schemas"]["json"];
+          node?: string;
+          path: string;
+          time_ms?: number;
         }[];
       };
       writers: {

@@ -10,17 +10,22 @@ import { parse, stringify, type Value } from "./json.js";
 import type { Requests, Responses, Schemas } from "./protocol.js";
 import type { Operations } from "./storable.js";
 
+/** Whether a write is serialized with those of other nodes (docs/concepts/consistency.md). */
+export type Exclusivity = NonNullable<Requests["apply"]["exclusive"]>;
+
 export interface SpaceOptions {
   /** When a write returns. The default is `"durable"`. */
   wait?: Wait;
   /** Recorded with each event in the history. */
   note?: string;
+  /** Applies to every write. Without it, only conditions, pops and claims run on the space's owner. */
+  exclusive?: Exclusivity;
 }
 
 export interface WriteOptions extends SpaceOptions, CallOptions {
   /** A causal token that the node waits for before it writes. */
   after?: string;
-  /** Conditions that must all hold on the node that runs the write. */
+  /** Conditions that must all hold. */
   if?: Condition[];
   /** Write default values, which are the same event on every node. */
   defaults?: boolean;
@@ -88,10 +93,10 @@ export class Space extends MapRef<Promise<Receipt>> {
   apply<T extends unknown[]>(ops: [...Operations<T>], options?: WriteOptions): Promise<Receipt>;
   apply(ops: Operation[], options?: WriteOptions): Promise<Receipt>;
   async apply(ops: Operation[], options: WriteOptions = {}): Promise<Receipt> {
-    const { after, defaults, timeoutMs } = options;
+    const { after, defaults, timeoutMs, exclusive = this.options.exclusive } = options;
     const conditions = options.if?.length ? options.if : undefined;
-    const fields = { ops, if: conditions, after, defaults, timeout_ms: timeoutMs, ...this.commitFields(options) };
-    return new Receipt(this, await this.call("apply", fields, options));
+    const fields = { ops, if: conditions, after, defaults, exclusive, timeout_ms: timeoutMs };
+    return new Receipt(this, await this.call("apply", { ...fields, ...this.commitFields(options) }, options));
   }
 
   /** Evaluates queries on one snapshot. The result for a missing path is `undefined`. */

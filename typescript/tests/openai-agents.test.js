@@ -1,8 +1,12 @@
 import { Agent, MemorySession, Runner, RunState, tool } from "@openai/agents-core";
 import { assistantMessage, functionCall, modelResponder, ScriptedModel } from "@openai/agents-core/testing";
+import { OpenAIResponsesCompactionSession, OpenAIResponsesModel } from "@openai/agents-openai";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { RejoinSession } from "rejoin/openai-agents";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { z } from "zod";
+import { root } from "./support/node.js";
 import { generator, seeds } from "./support/random.js";
 import { useRegions } from "./support/regions.js";
 
@@ -12,6 +16,7 @@ const sessions = async (options) =>
   (await regions.spaces()).map((space) => new RejoinSession("trip/1", space, options));
 
 const user = (content) => ({ type: "message", role: "user", content });
+const reply = (content) => ({ type: "message", role: "assistant", content });
 const call = (callId, args = "{}") => ({ type: "function_call", callId, name: "book", arguments: args });
 const result = (callId, output) => ({
   type: "function_call_result",
@@ -24,13 +29,41 @@ const compaction = (text) => ({ type: "compaction", encrypted_content: text });
 
 function textOf(item) {
   if (item.callId) return `${item.type === "function_call" ? "call" : "result"} ${item.callId}`;
-  return item.encrypted_content ?? item.content[0].text ?? item.content;
+  return item.encrypted_content ?? item.providerData?.encrypted_content ?? item.content[0].text ?? item.content;
 }
 
 const textsOf = async (session, limit) => (await session.getItems(limit)).map(textOf);
 
 function run(session, input, steps, tools = []) {
   return runner.run(new Agent({ name: "travel", model: new ScriptedModel(steps), tools }), input, { session });
+}
+
+/** Runs a turn with the SDK's own model class, and returns the `input` of its request to the Responses API. */
+async function inputOfNextRun(session) {
+  let input;
+  const create = async (request) => {
+    input = JSON.parse(JSON.stringify(request.input));
+    const content = [{ type: "output_text", text: "end", annotations: [] }];
+    return {
+      id: "resp_1",
+      output: [{ type: "message", id: "msg_1", role: "assistant", status: "completed", content }],
+    };
+  };
+  const model = new OpenAIResponsesModel({ responses: { create } }, "gpt-5");
+  await runner.run(new Agent({ name: "travel", model }), "next", { session });
+  return input;
+}
+
+/** As the API does, compaction returns the user messages and then one opaque summary. */
+function compacting(underlyingSession, summary, meanwhile) {
+  const compact = async ({ input }) => {
+    await meanwhile?.();
+    const kept = input
+      .filter(({ role }) => role === "user")
+      .map((item) => user([{ type: "input_text", text: textOf(item) }]));
+    return { output: [...kept, compaction(summary)] };
+  };
+  return new OpenAIResponsesCompactionSession({ underlyingSession, client: { responses: { compact } } });
 }
 
 /** Runs `change` on both sides of a partition, and returns the conversation, which must be the same on both. */
@@ -42,6 +75,109 @@ async function afterPartition([a, b], change) {
   expect(await a.getItems()).toEqual(await b.getItems());
   return textsOf(a);
 }
+
+const { vectors } = JSON.parse(readFileSync(join(root, "tests/vectors/openai_sessions.json"), "utf8"));
+const kinds = { user, reply, call, output: result, compaction };
+const itemsOf = (names) => names.map((name) => name.split(":")).map(([kind, ...fields]) => kinds[kind](...fields));
+
+describe.each([0, 1])("with node %i as side a", (first) => {
+  const sides = async () => (first ? (await sessions()).reverse() : sessions());
+
+  test.each(vectors)("shared vector: $name", async (vector) => {
+    const both = await sides();
+    await both[0].addItems(itemsOf(vector.past));
+    const methods = { add: "addItems", replace: "replaceHistoryWithCompaction", pop: "popItem", clear: "clearSession" };
+    const texts = await afterPartition(both, async (session, side) => {
+      for (const [step, ...names] of vector[side]) await session[methods[step]](itemsOf(names));
+    });
+    expect(vector.expected.map(itemsOf)).toContainEqual(await both[0].getItems());
+    for (const limit of texts.keys()) expect(await textsOf(both[1], limit + 1)).toEqual(texts.slice(-limit - 1));
+  });
+
+  // The runner stores neither the input nor the tool calls that precede a compaction in the same run.
+  test.each([
+    ["a new session", [], []],
+    ["the same turns", ["0"], []],
+    ["turns of their own", ["0"], ["a", "b"]],
+    ["unequal histories", ["0"], ["a"]],
+  ])("if the model compacts %s on both sides, the API gets both summaries", async (_, past, withTurns) => {
+    const both = await sides();
+    await both[0].addItems(past.map(user));
+    await afterPartition(both, async (session, side) => {
+      if (withTurns.includes(side)) await run(session, "covered", [[assistantMessage("covered")]]);
+      await run(session, `pay ${side}`, [[{ ...compaction(side), id: `cmp_${side}` }, assistantMessage(`re ${side}`)]]);
+    });
+    const input = await inputOfNextRun(both[0]);
+    expect(input.slice(0, 2)).toEqual(
+      expect.arrayContaining([..."ab"].map((id) => ({ ...compaction(id), id: `cmp_${id}` }))),
+    );
+    expect(input.slice(2).map(textOf).sort()).toEqual(["next", "re a", "re b"]);
+    await run(both[0], "again", [[compaction("all"), assistantMessage("re all")]]);
+    expect(await textsOf(both[0])).toEqual(["all", "re all"]);
+  });
+
+  test("a turn that began the session on one side follows the other side's compaction", async () => {
+    const both = await sides();
+    await afterPartition(both, (session, side) =>
+      run(session, side, [[...(side === "a" ? [compaction("summary")] : []), assistantMessage(`re ${side}`)]]),
+    );
+    const [summary, ...rest] = (await inputOfNextRun(both[0])).map(textOf);
+    expect([summary, rest.sort()]).toEqual(["summary", ["b", "next", "re a", "re b"]]);
+  });
+
+  test.each([
+    ["both summaries", ["a", "b"], ["summary a", "summary b"]],
+    ["the summary that covers the other", ["a"], ["summary a"]],
+  ])(
+    "if the SDK's wrapper compacts on both sides, the API gets %s and all later turns",
+    async (_, withTurns, summaries) => {
+      const both = await sides();
+      await run(both[0], "0", [[assistantMessage("covered")]]);
+      await afterPartition(both, async (session, side) => {
+        if (withTurns.includes(side)) await run(session, `${side}1`, [[assistantMessage(`covered ${side}`)]]);
+        await compacting(session, `summary ${side}`).runCompaction({ force: true });
+        await run(session, `${side}2`, [[assistantMessage(`re ${side}`)]]);
+      });
+      const input = (await inputOfNextRun(both[1])).map(textOf);
+      expect(input.splice(0, summaries.length).sort()).toEqual(summaries);
+      expect(["a2 re a b2 re b next", "b2 re b a2 re a next"]).toContain(input.join(" "));
+      await compacting(both[1], "all").runCompaction({ force: true });
+      expect((await inputOfNextRun(both[1])).map(textOf)).toEqual(["all", "next"]);
+    },
+  );
+});
+
+test.each([
+  ["adds a turn", "b", false, ["summary a", "b", "re b"]],
+  ["repeats a message", "0", false, ["summary a", "0", "re b"]],
+  ["adds a turn and compacts", "b", true, ["summary a", "summary b"]],
+])("if a connected node %s while the SDK's wrapper compacts, that is kept", async (_, text, compacts, expected) => {
+  const [a, b] = await sessions();
+  await run(a, "0", [[assistantMessage("covered")]]);
+  await regions.settle();
+  await compacting(a, "summary a", async () => {
+    await run(b, text, [[assistantMessage("re b")]]);
+    if (compacts) await compacting(b, "summary b").runCompaction({ force: true });
+    await regions.settle();
+  }).runCompaction({ force: true });
+  expect((await inputOfNextRun(a)).map(textOf)).toEqual([...expected, "next"]);
+});
+
+test("turns before the first message that a compaction returns do not come back", async () => {
+  const [session] = await sessions();
+  await session.addItems([user("0"), reply("re 0"), user("1"), reply("re 1")]);
+  await session.clearSession();
+  await session.addItems([user("1"), compaction("summary")]);
+  expect(await textsOf(session)).toEqual(["1", "summary"]);
+});
+
+test("a compaction that replaces only the last item stays last", async () => {
+  const [session] = await sessions();
+  await session.addItems([user("0"), user("1")]);
+  await session.popItem();
+  await session.addItems([compaction("summary")]);
+  expect(await textsOf(session)).toEqual(["0", "summary"]);
+});
 
 test.each(seeds(4))("on one node it agrees with MemorySession (seed %i)", async (seed) => {
   const draw = generator(seed);
@@ -98,17 +234,6 @@ test("the runs of both sides are kept, one side after the other", async () => {
   expect(texts.slice(0, 2)).toEqual(["0", "re 0"]);
 });
 
-test("a call that both sides answered has one result, directly after it", async () => {
-  const both = await sessions();
-  await both[0].addItems([user("0"), call("1")]);
-  const texts = await afterPartition(both, (session, side) => session.addItems([result("1", side), user(side)]));
-  expect([texts.slice(0, 3), texts.slice(3).sort()]).toEqual([
-    ["0", "call 1", "result 1"],
-    ["a", "b"],
-  ]);
-  expect(await textsOf(both[0], 3)).toEqual(texts.slice(-3));
-});
-
 test.each(["a", "b"])("a call that ran on side %s outranks the other side's rejection", async (approving) => {
   const both = await sessions();
   const parameters = z.object({});
@@ -136,18 +261,6 @@ test("an edited message does not return from a concurrent compaction", async () 
   expect(texts).toEqual(["summary", "send 90"]);
 });
 
-test("a result follows its call although the other side continued, and goes if the other side removed it", async () => {
-  for (const [other, expected] of [
-    [(session) => session.addItems([user("b")]), ["0", "call 1", "result 1", "b"]],
-    [(session) => session.popItem(), ["0"]],
-  ]) {
-    const both = await sessions();
-    await both[0].addItems([user("0"), call("1")]);
-    const change = (session, side) => (side === "a" ? session.addItems([result("1", "ok")]) : other(session));
-    expect(await afterPartition(both, change)).toEqual(expected);
-  }
-});
-
 test.each([
   ["replaceHistoryWithCompaction", (session, items) => session.replaceHistoryWithCompaction(items)],
   ["clearing and adding", (session, items) => session.clearSession().then(() => session.addItems(items))],
@@ -161,20 +274,6 @@ test.each([
   expect([texts[0], texts[1], texts.slice(2).sort()]).toEqual([expect.stringMatching(/^summary/), "2", ["a", "b"]]);
   for (const text of texts.toReversed()) expect(textOf(await both[0].popItem())).toBe(text);
   expect(await both[0].popItem()).toBeUndefined();
-});
-
-test("after two different compactions, the model gets the later turns of both sides", async () => {
-  const both = await sessions();
-  await both[0].addItems([user("0")]);
-  await afterPartition(both, async (session, side) => {
-    await run(session, `${side}1`, [[assistantMessage("covered")]]);
-    await run(session, `${side}2`, [[compaction(`summary ${side}`), assistantMessage(`re ${side}`)]]);
-  });
-  expect((await textsOf(both[0])).sort()).toEqual(["re a", "re b", "summary a", "summary b"]);
-  let input;
-  const respond = modelResponder(({ request }) => ((input = request.input), [assistantMessage("end")]));
-  await run(both[0], "next", [respond]);
-  expect(input.map(textOf)).toEqual(expect.arrayContaining(["re a", "re b", "next"]));
 });
 
 test("a compaction keeps the items that arrived while the model was working", async () => {
@@ -200,11 +299,4 @@ test("a transaction or mutation that both sides apply counts once", async () => 
     await session.applyHistoryMutations({ mutations: [{ type: "replace_function_call", callId: "1", replacement }] });
   });
   expect(texts).toEqual(["call 1", "result 1", "final", "x", "y"]);
-});
-
-test("clearing keeps what the other side adds", async () => {
-  const both = await sessions();
-  await both[0].addItems([user("0")]);
-  const change = (session, side) => (side === "a" ? session.clearSession() : session.addItems([user("b")]));
-  expect(await afterPartition(both, change)).toEqual(["b"]);
 });

@@ -27,7 +27,8 @@ function schemasOf(description) {
   const simplify = (key, schema) => {
     const name = schema?.$ref?.split("/").at(-1);
     // Amounts use all 64 bits. Other integers, such as indexes and times, fit into a number.
-    if (name === "integer" && ["amount", "total", "value"].includes(key)) return { ...schema, $ref: amountSchema };
+    const amounts = { integer: ["amount", "total", "value"], number: ["amount"] }[name];
+    if (amounts?.includes(key)) return { ...schema, $ref: amountSchema };
     if (scalars.includes(name)) return { ...schema, $ref: undefined, type: schemas[name].type };
     return key === "discriminator" ? undefined : schema;
   };

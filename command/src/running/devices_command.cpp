@@ -71,8 +71,8 @@ int list_devices(const DevicesOptions& options) {
     table.add({line_of(device, "name"), state,
                since ? node::time_text(static_cast<std::uint64_t>(*since)) : "",
                line_of(device, "hub"), age_of_report(device),
-               state == "behind" ? number(device, "lag") : "", nonzero(device, "unsent"),
-               nonzero(device, "held"), line_of(device, "reason")});
+               state == "behind" ? number(device, "lag") : nonzero(device, "lag"),
+               nonzero(device, "unsent"), nonzero(device, "held"), line_of(device, "reason")});
   }
   std::cout << '\n';
   table.print(std::cout, "");

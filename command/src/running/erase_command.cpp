@@ -83,18 +83,7 @@ Status request_erasure(const EraseOptions& options, node::AdminClient& client) {
   return {};
 }
 
-// A space in which the path no longer exists may still have it in its history.
-int run_erase(const EraseOptions& options) {
-  const std::string& path = options.place.path;
-  const bool has_type = Path::parse(path, Type::map).value_or(Path()) == Path::parse(path, Type::reg).value_or(Path());
-  if (!options.spaces.empty() && !has_type) {
-    return fail(make_error(ErrorCode::invalid_argument,
-                           "with --spaces, specify the type of the last segment, as in "
-                           "/users/map:u17 or /users/register:email",
-                           path));
-  }
-  return run_in_spaces(options, request_erasure);
-}
+int run_erase(const EraseOptions& options) { return run_in_spaces(options, request_erasure); }
 
 std::string time_of(const json& object, const char* key) {
   const auto millis = integer_of(object, key);
@@ -159,8 +148,7 @@ void add_erase_commands(CLI::App& app, int& exit_code) {
       "docs/concepts/history.md.\n\n"
       "Examples:\n"
       "  rejoin erase --config node.toml /users/u17 --note 'request 4711'\n"
-      "  rejoin erase --config node.toml /users/map:u17     name the type if already removed\n"
-      "  rejoin erase --config hub.toml --spaces 'shop-*' /customers/map:c1\n\n"
+      "  rejoin erase --config hub.toml --spaces 'shop-*' /customers/c1\n\n"
       "Exit codes: 0 the request was recorded, 1 it failed or the node is unreachable,\n"
       "2 usage error.");
   erase->callback([options, &exit_code] { exit_code = run_erase(*options); });

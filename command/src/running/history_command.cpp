@@ -115,12 +115,23 @@ int run_why(const HistoryOptions& options) {
         std::cout << " [" << reason["at"].dump() << ", " << reason["count"].dump() << " elements]";
       }
       const char* what = reason.contains("values") ? "values" : "value";
-      std::cout << " = " << json_text(reason.value(what, json())) << "\n    "
-                << writer_text(reason, beginning_of(answer)) << "\n";
+      std::cout << " = " << json_text(reason.value(what, json())) << "\n";
+      if (!answer.value("history", true)) continue;
+      std::cout << "    " << writer_text(reason, beginning_of(answer)) << "\n";
       for (const json& former : reason.value("overwrote", json::array())) {
         std::cout << "    overwrote "
                   << (former.contains("value") ? json_text(former["value"]) : std::string("?"))
                   << ", " << writer_text(former, beginning_of(answer)) << "\n";
+      }
+    }
+    for (const json& lost : answer.value("superseded", json::array())) {
+      std::cout << "superseded: " << lost.value("path", "") << " = "
+                << json_text(lost.value("json", json())) << "\n";
+      if (lost.value("by", json()).is_object()) {
+        std::cout << "    " << event_text(lost["by"]) << "\n";
+      } else if (lost.contains("time_ms")) {
+        std::cout << "    " << node::time_text(lost.value("time_ms", std::uint64_t{0}))
+                  << (lost.contains("node") ? "  on " + line_of(lost, "node") : "") << "\n";
       }
     }
   });
@@ -181,7 +192,7 @@ void add_history_commands(CLI::App& app, int& exit_code) {
   options = add_options(*why);
   why->footer(
       "For each part of the value, shows the event that wrote it and the values that it\n"
-      "overwrote.\n\n"
+      "overwrote. It also lists the concurrent values that were superseded, which needs no history.\n\n"
       "Examples:\n"
       "  rejoin why --config node.toml /sessions/s1/preferences/register:seat\n\n"
       "Exit codes: 0 success, 1 the path does not exist or the node is unreachable,\n"

@@ -20,9 +20,26 @@ struct ReclaimOptions {
   std::string holder;
   std::string author = "operator";
   bool yes = false;
+  bool ownership = false;
 };
 
+int run_reclaim_ownership(const ReclaimOptions& options) {
+  if (!options.yes) {
+    return fail(make_error(ErrorCode::invalid_argument,
+                           "what the owner has granted since it last synced can be granted again; "
+                           "add --yes to accept that"));
+  }
+  auto client = options.place.node.connect();
+  if (!client) return fail(client.error());
+  const auto request = options.place.request(*client, {{"command", "reclaim_ownership"}});
+  if (!request) return fail(request.error());
+  if (const auto answer = client->call(*request); !answer) return fail(answer.error());
+  std::cout << "this node owns the space\n";
+  return exit_done;
+}
+
 int run_reclaim(const ReclaimOptions& options) {
+  if (options.ownership) return run_reclaim_ownership(options);
   if (!options.yes) {
     return fail(make_error(ErrorCode::invalid_argument,
                            "the counter is overspent if this holder has used rights since it last "
@@ -74,23 +91,31 @@ void add_confirm_restore_command(CLI::App& app, int& exit_code) {
 
 void add_reclaim_command(CLI::App& app, int& exit_code) {
   CLI::App* command =
-      app.add_subcommand("reclaim", "Take the escrow rights of a node that is gone for good");
+      app.add_subcommand("reclaim", "Take the rights or spaces of a node that is gone for good");
   const auto options = std::make_shared<ReclaimOptions>();
-  options->place.add_options(*command)->required();
-  command->add_option("HOLDER", options->holder, "Name or replica ID of the node that is gone")
-      ->required();
+  CLI::Option* path = options->place.add_options(*command);
+  CLI::Option* holder =
+      command->add_option("HOLDER", options->holder, "Name or replica ID of the node that is gone");
+  command->add_flag("--ownership", options->ownership, "Take the ownership of the space instead")
+      ->excludes(path);
   command->add_option("--author", options->author, "Record this author for the change")
       ->type_name("NAME")
       ->capture_default_str();
-  command->add_flag("--yes", options->yes, "Accept that the counter may be overspent");
+  command->add_flag("--yes", options->yes, "Accept that something may be spent or granted twice");
   command->footer(
       std::string(
           "Moves all rights that the holder is known to have in one bounded counter to this node.\n"
           "Run it on one node only. See docs/how-to/backups.md.\n\n"
+          "With --ownership, this node takes over the space's exclusive writes.\n\n"
           "Examples:\n"
-          "  rejoin reclaim --config hub.toml --space shop-17 /budget shop-17 --yes\n\n") +
+          "  rejoin reclaim --config hub.toml --space shop-17 /budget shop-17 --yes\n"
+          "  rejoin reclaim --config node.toml --space redis --ownership --yes\n\n") +
       recovery_exit_codes);
-  command->callback([options, &exit_code] { exit_code = run_reclaim(*options); });
+  command->callback([options, path, holder, &exit_code] {
+    if (!options->ownership && holder->empty())
+      throw CLI::RequiredError(path->empty() ? "PATH" : "HOLDER");
+    exit_code = run_reclaim(*options);
+  });
 }
 
 }  // namespace rejoin::command

@@ -24,8 +24,9 @@ struct LocalDot {
   friend bool operator==(const LocalDot&, const LocalDot&) = default;
 };
 
-// One dotted entry. For containers it only says "exists" (null value); for a remove-wins element or
-// a disable-wins flag the value is a boolean, false being the removal that wins.
+// One dotted entry. For containers it only says "exists" (null value, or in a list the record of an
+// assignment); for a remove-wins element or a disable-wins flag the value is a boolean, false being
+// the removal that wins.
 struct Entry {
   Sequence sequence;
   ReplicaIndex replica;

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "cells/element_key.h"
+#include "cells/key_limit.h"
 #include "cells/mark_codec.h"
 #include "cells/tree_place.h"
 #include "rejoin/crdt/chain.h"
@@ -30,6 +31,7 @@ bool valid_entry_value(Type type, Type parent, const Value& value) {
   }
   if (is_register(type)) return true;
   if (is_remove_wins(type, parent)) return value.is_bool();
+  if (type == Type::list && value.is_bytes()) return true;       // types/assignments.h
   if (type == Type::bounded_counter) return value.is_integer();  // its bound
   if (type == Type::element && parent == Type::tree) {
     return value.is_bytes() && decode_tree_place(value.as_bytes()).has_value();
@@ -41,7 +43,7 @@ bool valid_entry_value(Type type, Type parent, const Value& value) {
 }
 
 bool may_contain(Type parent, Type child, const Value& key) {
-  if (key.contents().size() > limits::key_bytes_max) return false;
+  if (key.contents().size() > key_bytes_max_below(parent)) return false;
   switch (parent) {
     case Type::map:
       return child != Type::element && key.is_string();
@@ -131,7 +133,7 @@ void EffectReader::note_taken(EventDot dot) {
 
 // Who removes a subtree has seen what he removed before; what is remembered of the one removal
 // stands for the others below it.
-bool EffectReader::includes_all_taken(std::vector<EventDot> clock) const {
+bool EffectReader::includes_all_taken(EffectParts<EventDot> clock) const {
   std::sort(clock.begin(), clock.end(),
             [](EventDot a, EventDot b) { return a.replica < b.replica; });
   std::size_t included = 0;
@@ -145,22 +147,20 @@ bool EffectReader::includes_all_taken(std::vector<EventDot> clock) const {
 }
 
 void EffectReader::read_path(Effect& effect) {
-  effect.shared = static_cast<std::size_t>(reader_.varint_at_most(types_.size()));
+  effect.shared = static_cast<std::size_t>(reader_.varint_at_most(depth_));
   const auto more =
       static_cast<std::size_t>(reader_.varint_at_most(limits::path_depth_max - effect.shared));
-  types_.resize(effect.shared);
+  depth_ = effect.shared;
   effect.steps.clear();
-  effect.steps.reserve(more);
-  types_.reserve(effect.shared + more);
   for (std::size_t i = 0; i < more && reader_.ok(); ++i) {
-    effect.steps.push_back(decode_step(reader_, types_.empty() ? Type::map : types_.back()));
-    types_.push_back(effect.steps.back().type);
+    effect.steps.push_back(decode_step(reader_, types_[depth_]));
+    types_[++depth_] = effect.steps.back().type;
   }
-  effect.type = types_.empty() ? Type::map : types_.back();
-  effect.parent_type = types_.size() < 2 ? Type::map : types_[types_.size() - 2];
+  effect.type = types_[depth_];
+  effect.parent_type = types_[depth_ == 0 ? 0 : depth_ - 1];
 }
 
-bool EffectReader::next(Effect& effect) {
+[[gnu::flatten]] bool EffectReader::next(Effect& effect) {
   if (!ok()) return false;
   if (remaining_ == 0) {
     if (!reader_.at_end() || next_sequence_ != last_ + 1) broken_ = true;
@@ -223,6 +223,7 @@ bool EffectReader::next(Effect& effect) {
       effect.right = read_dot();
       if (effect.type == Type::log && effect.right.sequence != 0) broken_ = true;
       effect.values.clear();
+      effect.values.reserve(4);
       for (std::uint64_t n = count(); n > 0 && reader_.ok(); --n) {
         Result<Value> value = Value::decode(reader_);
         if (!value.ok()) {

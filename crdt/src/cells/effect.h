@@ -1,6 +1,7 @@
 // The effects of an event: what each write does to one place. The format is in docs/internals/formats.md.
 #pragma once
 
+#include <array>
 #include <boost/container/small_vector.hpp>
 #include <cstdint>
 #include <string>
@@ -9,6 +10,7 @@
 
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/event.h"
+#include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/path.h"
 #include "rejoin/crdt/value.h"
 
@@ -41,16 +43,20 @@ struct EventDot {
   Sequence sequence = 0;
 };
 
+// Most effects have few of each part, and are then decoded without an allocation.
+template <class Part>
+using EffectParts = boost::container::small_vector<Part, 4>;
+
 // One effect, decoded. Which members mean something depends on the kind.
 struct Effect {
   EffectKind kind = EffectKind::put;
   std::size_t shared = 0;   // leading steps that are those of the previous effect's path
-  std::vector<Step> steps;  // the steps after them
+  EffectParts<Step> steps;  // the steps after them
   Type type = Type::map;    // of what lives at the path
   Type parent_type = Type::map;
   Sequence first = 0;  // the dots it takes
   Sequence count = 1;
-  std::vector<EventDot> dots;  // entries named (put, remove); clock (remove_subtree)
+  EffectParts<EventDot> dots;  // entries named (put, remove); clock (remove_subtree)
   Value value;                 // put
   bool keep_self = false;      // remove_subtree: the place's own existence stays
   std::int64_t total = 0;      // counter_add
@@ -71,7 +77,7 @@ struct Effect {
     Sequence count;
     bool descending;
   };
-  std::vector<Range> ranges;  // sequence_remove
+  EffectParts<Range> ranges;  // sequence_remove
   // destroyed: the path is that above the place whose content was destroyed. Valid while the event
   // is.
   std::string_view places;  // place_hash of that place, and of those from there to the write
@@ -96,7 +102,7 @@ class EffectReader {
   void read_path(Effect& effect);
   EventDot read_dot();
   void note_taken(EventDot dot);
-  bool includes_all_taken(std::vector<EventDot> clock) const;
+  bool includes_all_taken(EffectParts<EventDot> clock) const;
   Reader reader_;
   std::size_t replicas_;
   std::uint64_t remaining_ = 0;
@@ -107,7 +113,9 @@ class EffectReader {
   // By replica, the latest write that effects took away so far, and of how many replicas.
   boost::container::small_vector<Sequence, 8> taken_;
   std::size_t taken_replicas_ = 0;
-  std::vector<Type> types_;  // along the current path, root excluded
+  // Along the current path, from the root to `depth_`.
+  std::array<Type, limits::path_depth_max + 1> types_{Type::map};
+  std::size_t depth_ = 0;
 };
 
 // The effects of an event that was decoded, for those who do not apply them to a document.

@@ -104,6 +104,13 @@ Result<Applied> DeltaJoiner::join(const Delta& delta) {
     joining.theirs.push_back(seen_there(writer.id));
   }
   if (!joining.complete) joining.unbased = unbased_of(delta);
+  // A rebase holds the writes into removed elements itself.
+  const std::vector<Sequence> theirs = joining.theirs;
+  const auto was_seen = [&](LocalDot write) {
+    return rebase_ != nullptr ||
+           write.sequence <= std::min(joining.ours[write.replica], theirs[write.replica]);
+  };
+  const MergeNotes::Removal noting(cells_.merges, was_seen);
   Clock floor, element_floor, forgotten;
   for (const std::string_view body : bodies) {
     DecodedBody decoded = whole ? *std::move(whole) : *decode_body(body, may_forget, seen_there);
@@ -317,6 +324,7 @@ void DeltaJoiner::join_body(DecodedBody& body, const Clock& retired_there, Joini
       path.push_back(tree_.find_or_create_child(path.empty() ? NodeTree::root : path.back(),
                                                 step.type, step.key));
     }
+    for (const NodeIndex node : path) cells_.merges.note_path(node);
     const auto in_list = [&](NodeIndex i) {
       return tree_.parent_type(tree_.node(i)) == Type::list;
     };
@@ -413,6 +421,7 @@ void DeltaJoiner::join_cell(NodeIndex index, DecodedCell& cell, Joining& joining
                           [&](const Entry& t) { return t.dot() == d; });
     });
     const bool remove_wins = tree_.removal_wins(tree_.node(index));
+    const std::size_t kept = std::get<Entries>(tree_.node(index).cell).size();
     for (Entry& t : cell.entries) {
       if (we_saw(t.replica, t.sequence)) {
         continue;
@@ -421,6 +430,10 @@ void DeltaJoiner::join_cell(NodeIndex index, DecodedCell& cell, Joining& joining
       cells_.subsume_touches(index, t.replica);
       if (remove_wins && !t.value.as_bool()) cells_.remember_for_prune(index);
       std::get<Entries>(tree_.node(index).cell).push_back(std::move(t));
+      cells_.check_request(index);
+    }
+    if (std::get<Entries>(tree_.node(index).cell).size() > std::max<std::size_t>(kept, 1)) {
+      cells_.merges.note_rivalry(index);
     }
     if (joining.complete && adopts(tree_.node(index), cell.sequence, joining)) {
       adopt_sequence(index, cell.sequence, joining);

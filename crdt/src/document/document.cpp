@@ -7,6 +7,7 @@
 #include "document/pruner.h"
 #include "document/retire.h"
 #include "document/stored_form.h"
+#include "names/name.h"
 #include "rejoin/api/transaction.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/limits.h"
@@ -27,7 +28,8 @@ void Document::inherit() { store_->writers.inherit(); }
 bool Document::has_inherited() const { return store_->writers.has_inherited(); }
 bool Document::owns(const ReplicaId& id) const { return store_->writers.owns(id); }
 MapView Document::root() const {
-  return {StorePointer::in_current_scope(store_.get()), store_->tree.ref(NodeTree::root)};
+  return {StorePointer::in_current_scope(store_.get()), store_->tree.ref(NodeTree::root),
+          Type::map};
 }
 const Clock& Document::clock() const { return store_->writers.clock(); }
 StateHash Document::hash() const {
@@ -50,7 +52,7 @@ std::size_t Document::pack_idle(std::size_t parts_max) {
 }
 bool Document::exists(const Path& path) const {
   store_->writes.settle();
-  return View(store_.get(), store_->tree.ref(store_->tree.find(path))).exists();
+  return find_value(*store_, path) != no_node;
 }
 std::string Document::canonical_state() const {
   store_->writes.settle();
@@ -143,7 +145,9 @@ std::uint64_t Document::forget_elements(const Clock& stable, std::size_t removed
 }
 std::vector<Origin> Document::origins(const Path& path) const {
   store_->writes.settle();
-  return rejoin::origins(*store_, store_->tree.find(path));
+  NodeIndex index = find_value(*store_, path);
+  if (index == no_node && is_name(path)) index = Name(*store_, path).cell();
+  return rejoin::origins(*store_, index);
 }
 void Document::replay_at(const Event& event, std::span<const Path> places) {
   EventApplier(*store_).replay(event, places);

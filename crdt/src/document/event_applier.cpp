@@ -142,7 +142,7 @@ void EventApplier::apply_effects(const Event& event, std::span<const Path> place
       steps.insert(steps.end(), effect.steps.begin(), effect.steps.end());
       if (!is_wanted(effect) || !are_near(places, steps)) continue;
       effect.shared = 0;
-      effect.steps = steps;
+      effect.steps.assign(steps.begin(), steps.end());
       for (std::size_t i = 1; first != nullptr && i < steps.size(); ++i) {
         if (steps[i - 1].type != Type::list) continue;
         effect.steps[i].key = element_key((*first)(element_of_key(steps[i].key)));
@@ -154,8 +154,13 @@ void EventApplier::apply_effects(const Event& event, std::span<const Path> place
                                                 step.type, step.key));
     }
     const NodeIndex index = path.empty() ? NodeTree::root : path.back();
-    if (std::any_of(path.begin(), path.end(), [&](NodeIndex i) { return cells_.is_orphan(i); }))
+    if (std::any_of(path.begin(), path.end(), [&](NodeIndex i) { return cells_.is_orphan(i); })) {
+      cells_.merges.note_orphaned(index, effect, context.writer);
       continue;
+    }
+    if (tree_.had_shared_names()) {
+      for (const NodeIndex node : path) cells_.merges.note_path(node);
+    }
     apply_effect(effect, index, context);
     store_.written.append(context.writer, effect.first + effect.count - 1, index);
     store_.written.compact_if_stale(context.writer);
@@ -201,6 +206,9 @@ void EventApplier::apply_effect(const Effect& effect, NodeIndex index, Context& 
         const Sequence seen = std::min(d.sequence, known_before(effect, local.replica, context));
         if (seen > 0) clock.set(writers_.id(local.replica), seen);
       }
+      // What the clock includes is gone before an element is dropped.
+      const auto was_seen = [](LocalDot) { return false; };
+      const MergeNotes::Removal noting(cells_.merges, was_seen);
       SubtreeRemover(store_).remove({dot, index, std::move(clock), effect.keep_self});
       return;
     }
@@ -222,7 +230,7 @@ void EventApplier::apply_effect(const Effect& effect, NodeIndex index, Context& 
     }
     case EffectKind::list_insert:
     case EffectKind::text_insert: {
-      Cells::Change change(cells_, index);
+      Cells::SequenceChange change(cells_, index);
       with_sequence(tree_.node(index), [&](auto& sequence) {
         typename std::remove_cvref_t<decltype(sequence)>::Piece piece;
         piece.id = {context.writer, effect.first};
@@ -240,7 +248,7 @@ void EventApplier::apply_effect(const Effect& effect, NodeIndex index, Context& 
     }
     case EffectKind::list_move: {
       cells_.remember_for_prune(index);
-      Cells::Change change(cells_, index);
+      Cells::SequenceChange change(cells_, index);
       ListSequence::Piece piece;
       piece.id = {context.writer, effect.first};
       piece.left = id(effect.left);
@@ -255,7 +263,12 @@ void EventApplier::apply_effect(const Effect& effect, NodeIndex index, Context& 
     }
     case EffectKind::sequence_remove: {
       cells_.remember_for_prune(index);
-      Cells::Change change(cells_, index);
+      Cells::SequenceChange change(cells_, index);
+      const auto was_seen = [&](LocalDot write) {
+        return write.replica == context.writer ||
+               context.event.dependencies().includes(writers_.to_dot(write));
+      };
+      const MergeNotes::Removal noting(cells_.merges, was_seen);
       Sequence by = effect.first;
       for (const Effect::Range& range : effect.ranges) {
         const LocalDot target = context.dot(range.target);
@@ -291,8 +304,10 @@ void EventApplier::apply_put(NodeIndex index, const Effect& effect, Context& con
   Node& n = tree_.node(index);
   std::get<Entries>(n.cell).push_back(
       Entry{effect.first, context.writer, context.event.time(), effect.value});
+  if (std::get<Entries>(n.cell).size() > 1) cells_.merges.note_rivalry(index);
   cells_.subsume_touches(index, context.writer);
   if (tree_.removal_wins(n) && !effect.value.as_bool()) cells_.remember_for_prune(index);
+  cells_.check_request(index);
 }
 
 }  // namespace rejoin

@@ -5,6 +5,7 @@
 #include "host/hosting.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/document.h"
+#include "rejoin/crdt/reserved.h"
 #include "store/store.h"
 
 namespace rejoin {
@@ -22,7 +23,8 @@ Store& Transaction::open_store() const {
 }
 
 MapRef Transaction::root() {
-  return {StorePointer::in_current_scope(store_), open_store().tree.ref(NodeTree::root)};
+  return {StorePointer::in_current_scope(store_), open_store().tree.ref(NodeTree::root),
+          Type::map};
 }
 
 NodeRef Transaction::place(CellHandle& handle) {
@@ -33,6 +35,8 @@ NodeRef Transaction::place(CellHandle& handle) {
                      "a handle's path is not valid: " + handle.path_.to_string());
       parent = step.type;
     }
+    const bool is_system = is_system_name(handle.path_.steps().front().key.contents());
+    handle.viewed_type_ = is_system ? Type{} : handle.path_.type();
     handle.node_ = store_->tree.ref(store_->tree.find_or_create(handle.path_));
   }
   return handle.node_;
@@ -40,12 +44,12 @@ NodeRef Transaction::place(CellHandle& handle) {
 
 CounterRef Transaction::counter(CounterHandle& handle) {
   REJOIN_REQUIRE(handle.path().type() == Type::counter, "counter() requires a counter's handle");
-  return {StorePointer::in_current_scope(store_), place(handle)};
+  return {StorePointer::in_current_scope(store_), place(handle), handle.viewed_type_};
 }
 
 RegisterRef Transaction::reg(CellHandle& handle) {
   REJOIN_REQUIRE(is_register(handle.path().type()), "reg() requires a register's handle");
-  return {StorePointer::in_current_scope(store_), place(handle)};
+  return {StorePointer::in_current_scope(store_), place(handle), handle.viewed_type_};
 }
 
 std::size_t Transaction::size() const { return open_store().writes.size(); }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cells/effect.h"
+#include "types/assignments.h"
 
 namespace rejoin {
 namespace {
@@ -42,7 +43,8 @@ Written write_of(Effect& effect, const EventEffects& effects, const ReplicaId& w
   for (const EventDot& dot : effect.dots) write.replaced.push_back(effects.dot(dot));
   switch (effect.kind) {  // members of other kinds are left from effects before
     case EffectKind::put:
-      write.values.push_back(std::move(effect.value));
+      write.replaces_array = effect.type == Type::list && is_array_replacement(effect.value);
+      write.values.push_back(effect.type == Type::list ? Value() : std::move(effect.value));
       break;
     case EffectKind::counter_add:
       write.total = effect.total;
@@ -82,6 +84,7 @@ Written write_of(Effect& effect, const EventEffects& effects, const ReplicaId& w
 }  // namespace
 
 Value Written::total_value() const {
+  if (!values.empty()) return values.front();
   return path.parent().type() == Type::sorted_set ? Value(std::bit_cast<double>(total))
                                                   : Value(total);
 }
@@ -149,10 +152,14 @@ std::vector<Written> writes_between(const Event& event, Sequence first, Sequence
 }
 
 std::vector<Written> writes_near(const Event& event, const Path& place) {
+  return writes_near(event, {&place, 1});
+}
+
+std::vector<Written> writes_near(const Event& event, std::span<const Path> places) {
   return wanted_writes(
       event,
       [&](const Effect& effect, const std::vector<Step>& steps) {
-        return effect.kind == EffectKind::destroyed || are_near({&place, 1}, steps);
+        return effect.kind == EffectKind::destroyed || are_near(places, steps);
       },
       never);
 }

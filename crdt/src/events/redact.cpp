@@ -21,6 +21,15 @@ Digest digest_of(std::span<const Step> steps) {
   return sha256(key);
 }
 
+// No entry of a map has this type, so in a place it stands for all.
+constexpr Type any_type = Type::element;
+
+Digest digest_of_name(std::span<const Step> steps) {
+  std::vector<Step> name(steps.begin(), steps.end());
+  if (!name.empty()) name.back().type = any_type;
+  return digest_of(name);
+}
+
 // Writes the effects of a redacted event. Those that stay have their bytes as before: what the path
 // of one shares with the path before it lies above every place whose content goes.
 class Redacting {
@@ -102,8 +111,13 @@ std::vector<Path> mirrored_places(std::span<const Step> steps, std::size_t depth
 
 HiddenPlace HiddenPlace::of(const Path& path) { return {digest_of(path.steps()), path.depth()}; }
 
+HiddenPlace HiddenPlace::of_name(const Path& path) {
+  return {digest_of_name(path.steps()), path.depth()};
+}
+
 bool HiddenPlace::covers(std::span<const Step> steps) const {
-  return steps.size() >= depth && digest_of(steps.first(depth)) == digest;
+  return steps.size() >= depth &&
+         (digest_of_name(steps.first(depth)) == digest || digest_of(steps.first(depth)) == digest);
 }
 
 bool HiddenPlace::covers_key(std::string_view key) const {
@@ -113,11 +127,18 @@ bool HiddenPlace::covers_key(std::string_view key) const {
     }
   }
   Reader in(key);
+  std::size_t last_type_at = 0;
   for (std::size_t i = 0; i < depth; ++i) {
+    last_type_at = in.position();
     in.u8();
     if (!in.ok() || !Value::decode(in).ok()) return false;
   }
-  return in.ok() && sha256(key.substr(0, in.position())) == digest;
+  if (!in.ok()) return false;
+  std::string place(key.substr(0, in.position()));
+  if (sha256(place) == digest) return true;
+  if (depth == 0) return false;
+  place[last_type_at] = static_cast<char>(any_type);
+  return sha256(place) == digest;
 }
 
 Result<EventPtr> redact(const EventPtr& event, std::span<const HiddenPlace> places) {

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <vector>
 
+#include "names/name.h"
 #include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/types/float_counter.h"
 #include "types/sorted_set/scores.h"
 #include "types/view_access.h"
 
@@ -12,37 +14,46 @@ namespace {
 
 class CellCopier : StoreWorker {
  public:
-  CellCopier(Store& source, Store& target) : StoreWorker(target), source_(source) {}
+  using StoreWorker::StoreWorker;
 
+  Status copy_name(const NameInMap& from, const NameInMap& to) {
+    store_.writes.settle();
+    const Name source(store_, from.map, from.name);
+    const Name target(store_, to.map, to.name);
+    const std::optional<Type> type = source.type();
+    const auto cell = [&](Type kind) { return tree_.find_or_create_child(to.map, kind, to.name); };
+    const auto number = source.is_counter() || target.is_counter() ? source.number() : std::nullopt;
+    if (!type || (target.type() && target.type() != (number ? Type::counter : type))) return {};
+    if (!number) return copy(source.cell(), cell(*type));
+    if (number->is_integer) return at<CounterRef>(cell(Type::counter)).add(number->value().as_integer());
+    return FloatCounterRef(at<MapRef>(cell(Type::map))).add(number->exact);
+  }
+
+ private:
   Status copy(NodeIndex from, NodeIndex to) {
     store_.writes.settle();
     if (Status fits = store_.writes.check_writable(to); !fits) return fits;
-    const Type type = source_.tree.node(from).type;
-    if (is_scored_member(source_.tree, from)) return copy_score(score_of(source_, from), to);
-    if (type == Type::counter) return at<CounterRef>(to).add(read<CounterView>(from).value());
-    if (const auto value = read<RegisterView>(from).get()) {
+    const Type type = tree_.node(from).type;
+    if (is_scored_member(tree_, from)) return copy_score(score_of(store_, from), to);
+    if (type == Type::counter) return at<CounterRef>(to).add(at<CounterView>(from).value());
+    if (const auto value = at<RegisterView>(from).get()) {
       if (type == Type::max_register || type == Type::min_register) {
         return at<RegisterRef>(to).set(*value);
       }
       if (!at<RegisterView>(to).get()) {
-        store_.writes.put(to,
-                          type == Type::disable_flag ? Value(read<FlagView>(from).get()) : *value);
+        const Value entry = type == Type::list ? Value() : *value;
+        store_.writes.put(to, type == Type::disable_flag ? Value(at<FlagView>(from).get()) : entry);
       }
     }
-    if (type == Type::log) return at<LogRef>(to).append(read<LogView>(from).values());
-    if (type == Type::text) return copy_text(read<TextView>(from), at<TextRef>(to));
-    return type == Type::list ? copy_list(read<ListView>(from), to) : copy_children(from, to);
+    if (type == Type::log) return at<LogRef>(to).append(at<LogView>(from).values());
+    if (type == Type::text) return copy_text(at<TextView>(from), at<TextRef>(to));
+    if (type != Type::list) return copy_children(from, to);
+    return copy_list(ListView(&store_, tree_.ref(from), Type::list), to);
   }
 
- private:
   template <class Kind>
   Kind at(NodeIndex index) {
     return Kind(&store_, tree_.ref(index));
-  }
-
-  template <class Kind>
-  Kind read(NodeIndex index) const {
-    return Kind(&source_, source_.tree.ref(index));
   }
 
   // A newer assignment wins over the copied score, and newer increments are added to it.
@@ -79,33 +90,29 @@ class CellCopier : StoreWorker {
   }
 
   Status copy_children(NodeIndex from, NodeIndex to) {
-    const bool are_accounts = source_.tree.node(from).type == Type::bounded_counter;
+    const bool are_accounts = tree_.node(from).type == Type::bounded_counter;
     std::vector<NodeIndex> children;
-    source_.tree.for_each_child(from, [&](NodeIndex child) {
-      const Node& node = source_.tree.node(child);
-      if (are_accounts && !source_.writers.owns(Reader(node.key.contents()).replica())) return;
-      if (source_.expiries.shows(child)) children.push_back(child);
+    tree_.for_each_child(from, [&](NodeIndex child) {
+      const Node& node = tree_.node(child);
+      if (are_accounts && !writers_.owns(Reader(node.key.contents()).replica())) return;
+      if (store_.expiries.shows(child)) children.push_back(child);
     });
     for (const NodeIndex child : children) {
-      const Step step{source_.tree.node(child).type, source_.tree.node(child).key};
-      if (Status done = copy(child, tree_.find_or_create_child(to, step.type, step.key)); !done) {
-        return done;
+      const Step step{tree_.node(child).type, tree_.node(child).key};
+      if (tree_.node(from).type != Type::map) {
+        REJOIN_TRY(copy(child, tree_.find_or_create_child(to, step.type, step.key)));
+      } else if (stands_for_name(store_, child)) {
+        REJOIN_TRY(copy_name({from, step.key}, {to, step.key}));
       }
     }
     return {};
   }
-
-  Store& source_;
 };
 
 }  // namespace
 
-Status copy_cells(Store& store, NodeIndex from, NodeIndex to) {
-  return copy_cells(store, from, store, to);
-}
-
-Status copy_cells(Store& source, NodeIndex from, Store& target, NodeIndex to) {
-  return CellCopier(source, target).copy(from, to);
+Status copy_value(Store& store, const NameInMap& from, const NameInMap& to) {
+  return CellCopier(store).copy_name(from, to);
 }
 
 }  // namespace rejoin

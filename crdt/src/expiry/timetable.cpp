@@ -116,13 +116,11 @@ Status Timetable::correct(NodeIndex record) {
 // ---- Setting aside ----
 
 Status Timetable::copy_named(const Path& path, NodeIndex from_top, NodeIndex to_top) {
-  for (const NodeIndex from : expiries_.named(path, from_top)) {
-    const NodeIndex map = make_maps(to_top, path.parent());
-    const NodeIndex to =
-        tree_.find_or_create_child(map, tree_.node(from).type, path.steps().back().key);
-    if (Status done = copy_cells(store_, from, to); !done) return done;
-  }
-  return {};
+  const std::vector<NodeIndex> cells = expiries_.named(path, from_top);
+  if (cells.empty()) return {};
+  const Value& name = path.steps().back().key;
+  return copy_value(store_, {tree_.node(cells.front()).parent, name},
+                    {make_maps(to_top, path.parent()), name});
 }
 
 // Those below a mirror, not its own.
@@ -270,7 +268,9 @@ Status Timetable::forget(const Path& path, bool below_alone, bool has_removed) {
     if (mirror == no_node) break;
     for (const NodeIndex record : expiries_.copies_at(mirror)) {
       const NodeIndex map = make_maps(mirror_root(name_of(record)), path.parent());
-      gone.push_back(tree_.find_child(map, path.type(), path.steps().back().key));
+      for (const NodeIndex copy : tree_.find_name(map, path.steps().back().key)) {
+        if (!below_alone || tree_.node(copy).type == path.type()) gone.push_back(copy);
+      }
     }
   }
   if (mirror != no_node) {

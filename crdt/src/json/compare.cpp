@@ -75,7 +75,19 @@ std::vector<ElementOrigin> origins_of(const std::vector<std::size_t>& wanted,
   const std::size_t m = wanted.size();
   const auto is_equal = [&](std::size_t i, std::size_t j) { return here[i] == wanted[j]; };
   std::vector<ElementOrigin> result(m);
-  if (n == 0 || m == 0 || n > comparisons_max / m) return result;
+  // Only insertions or only removals, at any length.
+  std::size_t matched = 0;
+  for (std::size_t i = 0, j = 0; i < n && j < m;) {
+    if (is_equal(i, j)) {
+      result[j++] = {i++, true};
+      ++matched;
+    } else {
+      ++(n > m ? i : j);
+    }
+  }
+  if (matched == std::min(n, m)) return result;
+  result.assign(m, {});
+  if (n > comparisons_max / m) return result;
   // common[i * (m + 1) + j]: length of the longest common subsequence from i and j onward.
   std::vector<std::uint32_t> common((n + 1) * (m + 1));
   for (std::size_t i = n; i-- > 0;) {

@@ -8,14 +8,26 @@
 #include "json/excerpting.h"
 #include "json/hidden_elements.h"
 #include "json/values.h"
+#include "names/name.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/crdt/types/float_counter.h"
 #include "types/sorted_set/rank_index.h"
 #include "types/sorted_set/scores.h"
 #include "types/view_access.h"
 
 namespace rejoin {
+
+namespace {
+
+// The map that holds the value of a list's element; no_node if that is the element's content.
+NodeIndex content_map(const Store& store, NodeIndex list, ElementId id, const Value& content) {
+  const ElementId element = store.tree.node(list).extra->list->element_at(id);
+  const NodeIndex map = store.cells.find_element_map(list, element);
+  if (map == no_node || store.tree.node(map).live == 0) return no_node;
+  return content.is_null() || store.cells.register_of_element(map) != no_node ? map : no_node;
+}
+
+}  // namespace
 
 // Copies cells, in any order that is the quickest: who makes JSON of them sorts.
 class Excerpting {
@@ -26,17 +38,20 @@ class Excerpting {
 
   void add(NodeIndex index, const Value& key) {
     if (store_.tree.node(index).type == Type::map) {
-      if (const NodeIndex list = store_.cells.list_of_element(index); list != no_node) index = list;
+      if (const NodeIndex list = store_.cells.list_of_element(index); list != no_node) {
+        index = list;
+      } else if (const NodeIndex set = store_.cells.register_of_element(index); set != no_node) {
+        index = set;
+      }
     }
-    const Node& node = store_.tree.node(index);
-    if (node.type == Type::map) {
-      if (const MapView map(&store_, store_.tree.ref(index)); is_float_counter(map)) {
-        // As a map, it takes precedence over other types of its name. Its value marks it.
-        out_.cells_.push_back({key, Type::map, 0, out_.values_.size(), 1});
-        out_.values_.emplace_back(FloatCounterView(map).value());
+    if (is_contested(store_.tree, index)) {
+      if (const Name name(store_, index); name.is_counter_cell(index)) {
+        out_.cells_.push_back({key, Type::counter, 0, out_.values_.size(), 1});
+        out_.values_.push_back(name.number_cells().total(store_).value());
         return;
       }
     }
+    const Node& node = store_.tree.node(index);
     const std::size_t at = out_.cells_.size();
     out_.cells_.push_back({key, node.type, 0, out_.values_.size(), 0});
     add_values(index, node);
@@ -46,6 +61,23 @@ class Excerpting {
   }
 
  private:
+  void add_elements(NodeIndex index, const ListSequence& list) {
+    std::vector<Value>& values = out_.values_;
+    const std::size_t first = values.size();
+    const Overruled overruled = find_overruled(store_, index);
+    std::size_t position = 0;
+    list.for_each_live(0, list.live_count(), [&](const ListSequence::Piece& piece) {
+      if (!overruled) {
+        values.insert(values.end(), piece.content.begin(), piece.content.end());
+        return;
+      }
+      for (const Value& value : piece.content) {
+        if (!overruled->contains(position++)) values.push_back(value);
+      }
+    });
+    if (as_shown_) hide_elements(store_, index, values, first);
+  }
+
   void add_values(NodeIndex index, const Node& node) {
     const NodeRef ref = store_.tree.ref(index);
     std::vector<Value>& values = out_.values_;
@@ -55,12 +87,7 @@ class Excerpting {
         return;
       case Type::list:
       case Type::log:
-        if (!node.extra || !node.extra->list) return;
-        node.extra->list->for_each_live(
-            0, node.extra->list->live_count(), [&](const ListSequence::Piece& piece) {
-              values.insert(values.end(), piece.content.begin(), piece.content.end());
-            });
-        if (as_shown_) hide_elements(store_, index, values, out_.cells_.back().first);
+        if (node.extra && node.extra->list) add_elements(index, *node.extra->list);
         return;
       case Type::set:
       case Type::remove_wins_set:
@@ -110,18 +137,19 @@ class Excerpting {
   void add_below(NodeIndex index, const Node& node) {
     if (node.type == Type::map) {
       store_.tree.for_each_child(index, [&](NodeIndex child) {
-        if (store_.expiries.lists(child)) add(child, store_.tree.node(child).key);
+        if (stands_for_name(store_, child)) add(child, store_.tree.node(child).key);
       });
     } else if (node.type == Type::list && node.first_child != no_node && node.extra &&
                node.extra->list) {
       const ListSequence& list = *node.extra->list;
-      std::int64_t at = 0;
+      const Overruled overruled = find_overruled(store_, index);
+      std::size_t position = 0;
       list.for_each_live(0, list.live_count(), [&](const ListSequence::Piece& piece) {
-        for (std::size_t i = 0; i < piece.content.size(); ++i, ++at) {
-          if (!piece.content[i].is_null()) continue;
-          const NodeIndex map =
-              store_.cells.find_element_map(index, list.element_at(piece.id.plus(i)));
-          if (map != no_node && store_.tree.node(map).live > 0) add(map, Value(at));
+        for (std::size_t i = 0; i < piece.content.size(); ++i, ++position) {
+          if (overruled && overruled->contains(position)) continue;
+          const NodeIndex map = content_map(store_, index, piece.id.plus(i), piece.content[i]);
+          const std::size_t at = overruled ? overruled->index_of(position) : position;
+          if (map != no_node) add(map, Value(static_cast<std::int64_t>(at)));
         }
       });
     } else if (node.type == Type::tree) {
@@ -145,8 +173,8 @@ class Excerpting {
 Result<Excerpt> Excerpt::of(const Document& document, const Path& path) {
   Store& store = *ViewAccess::store(document.root());
   store.writes.settle();
-  const NodeIndex index = store.tree.find(path);
-  if (!path.is_root() && (index == no_node || !store.expiries.shows(index))) {
+  const NodeIndex index = path.is_root() ? NodeTree::root : find_value(store, path);
+  if (index == no_node) {
     return make_error(ErrorCode::not_found, "no value at this path", path.to_string());
   }
   Excerpting excerpting(store, true);
@@ -175,6 +203,16 @@ Excerpt excerpt_of(Store& store, NodeIndex index) {
   return std::move(excerpting).take();
 }
 
+nlohmann::json element_json(Store& store, NodeIndex list, std::size_t position) {
+  Value content;
+  NodeIndex map = no_node;
+  store.tree.node(list).extra->list->for_each_live(position, 1, [&](const auto& piece) {
+    content = piece.content[0];
+    map = content_map(store, list, piece.id, content);
+  });
+  return map == no_node ? value_to_json(content) : excerpt_of(store, map).to_json();
+}
+
 // ---- As JSON ----
 
 nlohmann::json Excerpt::to_json() const { return json_of(0); }
@@ -196,19 +234,12 @@ nlohmann::json Excerpt::json_of(std::size_t at) const {
   const auto last = first + static_cast<std::ptrdiff_t>(cell.values);
   switch (cell.type) {
     case Type::map: {
-      if (first != last) return value_to_json(*first);  // a float counter
       std::vector<std::size_t> children;
       for_each_below([&](std::size_t c) { children.push_back(c); });
-      // The first of a name is the one to show.
-      std::sort(children.begin(), children.end(), [&](std::size_t a, std::size_t b) {
-        const auto order = cells_[a].key <=> cells_[b].key;
-        return order != 0 ? order < 0 : cells_[a].type < cells_[b].type;
-      });
+      std::ranges::sort(children, {}, [&](std::size_t c) -> const Value& { return cells_[c].key; });
       json::object_t object;
-      for (std::size_t i = 0; i < children.size(); ++i) {
-        const Value& name = cells_[children[i]].key;
-        if (i > 0 && cells_[children[i - 1]].key == name) continue;
-        object.emplace_hint(object.end(), std::string(name.as_string()), json_of(children[i]));
+      for (const std::size_t c : children) {
+        object.emplace_hint(object.end(), std::string(cells_[c].key.as_string()), json_of(c));
       }
       return json(std::move(object));
     }

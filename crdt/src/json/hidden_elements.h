@@ -12,5 +12,8 @@ namespace rejoin {
 // function, so that every program sees the same JSON for the same state.
 void hide_elements(const Store& store, NodeIndex list, std::vector<Value>& values,
                    std::size_t first);
+// Whether its elements are records that others refer to. An assignment edits such a list, and never
+// replaces it.
+bool holds_records(const Store& store, NodeIndex list);
 
 }  // namespace rejoin

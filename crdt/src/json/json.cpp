@@ -9,11 +9,13 @@
 #include <utility>
 
 #include "expiry/timetable.h"
-#include "json/compare.h"
+#include "json/arrays.h"
 #include "json/excerpting.h"
+#include "json/hidden_elements.h"
 #include "json/sorted_sets.h"
 #include "json/types.h"
 #include "json/values.h"
+#include "names/replacement.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/reserved.h"
@@ -27,27 +29,12 @@ namespace {
 
 using nlohmann::json;
 
-// ---- What is there ----
-
-// A child of a map; null where there is none.
-json json_of_child(const MapView& map, std::string_view name, Type type) {
-  Store& store = *ViewAccess::store(map);
-  const NodeIndex at = store.tree.find_child(ViewAccess::node(map), type, Value(name));
-  return at == no_node ? json() : excerpt_of(store, at).to_json();
-}
-
-json json_of_list(const ListView& list) {
-  Store& store = *ViewAccess::store(list);
-  return excerpt_of(store, ViewAccess::node(list)).to_json();
-}
-
-// ---- Import ----
-
 struct Manner {
   bool remove_missing;
   // Whether what contains something is made to stay when all of it is taken out again. It costs a
   // write each.
   bool keep_containers;
+  bool is_in_new_element = false;  // where no write can be concurrent
 };
 
 Status write_map(MapRef map, const json& wanted, Manner manner);
@@ -56,14 +43,6 @@ Status write_list(ListRef list, const json& wanted, Manner manner);
 // Where it has expired, it begins anew.
 Status make_way_at(const View& view) {
   return make_way(*ViewAccess::store(view), ViewAccess::held_node(view));
-}
-
-// For a child of another type: the name keeps its expiry.
-Status give_way(const MapRef& map, const std::string& name, Type type) {
-  Store& store = *ViewAccess::store(map);
-  const NodeIndex child = store.tree.find_child(ViewAccess::node(map), type, Value(name));
-  if (Status status = remove_cells(store, child); !status.ok()) return status;
-  return Timetable(store).forget(map.path().child(type, name), true);
 }
 
 // Makes a container be there until it is removed, also with nothing in it.
@@ -96,17 +75,17 @@ Status insert_elements(ListRef list, std::size_t at, const json& wanted, std::si
   const Sequence begin = element.sequence;
   if (Status status = list.insert(at, run); !status.ok()) return status;
   const NodeIndex place = ViewAccess::node(list);
-  manner.remove_missing = true;
+  manner.remove_missing = manner.is_in_new_element = true;
   for (const std::size_t i : containers) {
     const json& one = wanted[first + i];
     element.sequence = begin + i;
     const NodeIndex map = store.writes.element_map(place, element);
     Status status;
     if (one.is_array()) {
-      status = write_list(ListRef(&store, store.tree.ref(store.writes.list_in_element(map))), one,
-                          manner);
+      const NodeRef nested = store.tree.ref(store.writes.list_in_element(map));
+      status = write_list(ListRef(&store, nested, Type::list), one, manner);
     } else {
-      const MapRef ref(&store, store.tree.ref(map));
+      const MapRef ref(&store, store.tree.ref(map), Type::map);
       status = keep(ref);
       if (status.ok()) status = write_map(ref, one, manner);
     }
@@ -115,40 +94,18 @@ Status insert_elements(ListRef list, std::size_t at, const json& wanted, std::si
   return {};
 }
 
-Status write_list(ListRef list, const json& wanted, Manner manner) {
-  if (list.size() == 0) {
-    if (wanted.empty() || (manner.keep_containers && !list.exists())) {
-      if (Status status = keep(list); !status.ok()) return status;
-    }
-    return wanted.empty() ? Status() : insert_elements(list, 0, wanted, 0, wanted.size(), manner);
-  }
-  const json current = json_of_list(list);
-  std::size_t front = 0;
-  while (front < current.size() && front < wanted.size() &&
-         is_same(current[front], wanted[front])) {
-    ++front;
-  }
-  std::size_t back = 0;
-  while (back < current.size() - front && back < wanted.size() - front &&
-         is_same(current[current.size() - 1 - back], wanted[wanted.size() - 1 - back])) {
-    ++back;
-  }
-  const std::size_t n = current.size() - front - back;
-  const std::size_t m = wanted.size() - front - back;
-  ValueNumbering number;
-  std::vector<std::size_t> here, to_be;
-  for (std::size_t i = 0; i < n; ++i) here.push_back(number(current[front + i]));
-  for (std::size_t j = 0; j < m; ++j) to_be.push_back(number(wanted[front + j]));
-  const std::vector<ElementOrigin> from = origins_of(to_be, here);
+Status edit_list(ListRef list, const ArrayEdit& edit, const json& wanted, Manner manner) {
+  const std::size_t front = edit.front;
+  const std::vector<bool>& used = edit.is_kept;
+  const std::vector<ElementOrigin>& from = edit.origins;
+  const std::size_t n = used.size();
+  const std::size_t m = from.size();
   constexpr std::size_t none = ElementOrigin::none;
-  std::vector<bool> used(n);
-  for (const ElementOrigin& origin : from) {
-    if (origin.element != none) used[origin.element] = true;
+  for (const std::size_t j : edit.updated) {
+    REJOIN_TRY_ASSIGN(const MapRef element, list.map(front + from[j].element));
+    REJOIN_TRY(write_map(element, wanted[front + j], {true, manner.keep_containers}));
   }
-  if (std::find(used.begin(), used.end(), false) != used.end()) {
-    // Others may take out the rest meanwhile.
-    if (Status status = keep(list); !status.ok()) return status;
-  }
+  if (edit.removes()) REJOIN_TRY(keep(list));  // others may take out the rest meanwhile
   for (std::size_t end = n; end > 0;) {
     std::size_t begin = end;
     while (begin > 0 && !used[begin - 1]) --begin;
@@ -185,6 +142,34 @@ Status write_list(ListRef list, const json& wanted, Manner manner) {
     }
     if (!status.ok()) return status;
   }
+  return {};
+}
+
+Status write_list(ListRef list, const json& wanted, Manner manner) {
+  Store& store = *ViewAccess::store(list);
+  const NodeIndex cell = ViewAccess::held_node(list);
+  REJOIN_TRY(remove_overruled(store, cell));
+  const bool is_new = store.tree.node(cell).live == 0;
+  const std::size_t size = list.size();
+  ArrayEdit edit;
+  if (size > 0) edit = plan_edit(excerpt_of(store, cell).to_json(), wanted);
+  const int changes = (edit.inserts() ? 1 : 0) + (edit.removes() ? 1 : 0) + (edit.moves() ? 1 : 0);
+  const bool replaces =
+      (is_new || changes > 1) && !has_objects(wanted) && !holds_records(store, cell);
+  const bool inserts = size == 0 ? !wanted.empty() : edit.inserts() || replaces;
+  const bool is_recorded = inserts && manner.keep_containers && !manner.is_in_new_element;
+  const Sequence first = store.writes.next_dot().sequence;
+  if (size > 0 && !replaces) {
+    REJOIN_TRY(edit_list(list, edit, wanted, manner));
+  } else {
+    if (!is_recorded && (wanted.empty() || manner.keep_containers)) REJOIN_TRY(keep(list));
+    if (inserts) REJOIN_TRY(insert_elements(list, 0, wanted, 0, wanted.size(), manner));
+    if (size > 0) REJOIN_TRY(list.remove(wanted.size(), size));
+  }
+  if (!is_recorded) return {};
+  REJOIN_TRY(store.writes.check_writable(cell));
+  record_assignment(store, cell, first,
+                    replaces ? AssignmentKind::replacement : AssignmentKind::edit);
   return {};
 }
 
@@ -359,61 +344,71 @@ std::optional<FixedDecimal> decimal_from_json(const json& wanted) {
   return is_exact ? number : std::nullopt;
 }
 
-// Writes `wanted` under a name whose existing children are `types`, in ascending order.
-Status write_child(MapRef map, const std::string& name, const std::vector<Type>& types,
-                   const json& wanted, Manner manner) {
-  if (types.empty()) return write_as(map, name, type_for(wanted, {}), wanted, manner);
-  const Type shown = types.front();
-  if (shown == Type::map && is_float_counter(map.map(name))) {
-    FloatCounterRef counter(map.map(name));
-    const std::optional<FixedDecimal> number = decimal_from_json(wanted);
-    if (number) return number->to_double() == counter.value() ? Status() : counter.set(*number);
-    if (Status status = give_way(map, name, shown); !status.ok()) return status;
-    return write_child(map, name, {types.begin() + 1, types.end()}, wanted, manner);
-  }
-  Type type = type_for(wanted, shown);
-  // Maps and lists find out for themselves what differs.
-  if (shown != Type::map && is_same(json_of_child(map, name, shown), wanted)) return {};
-  if (type == Type::set || type == Type::remove_wins_set) {
+// The type that the name keeps, if that can hold `wanted`.
+Type type_to_keep(MapRef map, const std::string& name, Type shown, const json& wanted) {
+  const Type type = type_for(wanted, shown);
+  if (type == Type::set || type == Type::remove_wins_set || type == Type::log) {
     const Result<std::vector<Value>> values = to_values(wanted);
-    if (!values.ok() || !is_distinct(*values)) type = Type::list;
-  }
-  if (type == Type::log) {
-    const Result<std::vector<Value>> values = to_values(wanted);
-    if (!values.ok() || !extends_log(map.log(name), *values)) type = Type::list;
+    const bool fits = values.ok() && (type == Type::log ? extends_log(map.log(name), *values)
+                                                        : is_distinct(*values));
+    return fits ? type : Type::list;
   }
   if (type == Type::max_register || type == Type::min_register) {
     // Such a register moves in one direction only; where it may not follow, a plain one takes over.
     const Result<Value> value = value_from_json(wanted);
     const std::optional<Value> current = map.reg(name, type).get();
-    if (value.ok() && current) {
-      const auto order = compare_numerically(*value, *current);
-      if (type == Type::max_register ? order <= 0 : order >= 0) type = Type::reg;
+    if (!value.ok() || !current) return type;
+    const auto order = compare_numerically(*value, *current);
+    return (type == Type::max_register ? order <= 0 : order >= 0) ? Type::reg : type;
+  }
+  return type == Type::enable_flag && wanted == false ? Type::reg : type;  // it would be absent
+}
+
+// Whether assigning what it already shows would still end a conflict.
+bool has_siblings(const Store& store, const Name& name) {
+  if (name.is_counter()) return name.number_cells().assignments(store).size() > 1;
+  const Node& node = store.tree.node(name.cell());
+  return node.type == Type::reg && std::get<Entries>(node.cell).size() > 1;
+}
+
+Status write_child(MapRef map, const std::string& key, const Name& name, const json& wanted,
+                   Manner manner) {
+  Store& store = *ViewAccess::store(map);
+  const std::optional<Type> shown = name.type();
+  if (!shown) {
+    REJOIN_TRY(vacate(store, name));
+    return write_as(map, key, type_for(wanted, {}), wanted, manner);
+  }
+  REJOIN_TRY(end_conflict(store, name));
+  if (name.is_counter() && name.number_cells().fractions != no_node) {
+    if (const std::optional<FixedDecimal> number = decimal_from_json(wanted)) {
+      FloatCounterRef counter(map.map(key));
+      const bool is_so = number->to_double() == counter.value() && !has_siblings(store, name);
+      return is_so ? Status() : counter.set(*number);
     }
   }
-  // Where nothing is left, what else has the name would show.
-  const bool leaves_nothing = type == Type::enable_flag && wanted == false;
-  if (shown != type || leaves_nothing) {
-    for (const Type other : types) {
-      if (other == type) continue;
-      if (Status status = give_way(map, name, other); !status.ok()) return status;
-    }
+  // Maps and lists find out for themselves what differs.
+  if (shown != Type::map && shown != Type::list && !has_siblings(store, name) &&
+      is_same(excerpt_of(store, name.cell()).to_json(), wanted)) {
+    return {};
   }
-  return write_as(map, name, type, wanted, manner);
+  const Type type = type_to_keep(map, key, *shown, wanted);
+  if (type != shown) REJOIN_TRY(vacate(store, name));
+  return write_as(map, key, type, wanted, manner);
 }
 
 // Any name of a map; the error says where.
 Status write_name(MapRef map, const std::string& name, bool is_new, const json& wanted,
                   Manner manner) {
-  if (ViewAccess::store(map)->expiries.is_any_due()) {
+  const Store& store = *ViewAccess::store(map);
+  if (store.expiries.is_any_due()) {
     if (Status made = make_way_at(map.map(name)); !made.ok()) return made;
   }
-  const std::vector<Type> types = is_new ? std::vector<Type>() : types_named(map, name);
-  Status status = write_child(map, name, types, wanted, manner);
+  const Name now(store, is_new ? no_node : ViewAccess::held_node(map), Value(name));
+  Status status = write_child(map, name, now, wanted, manner);
   if (status.ok() || !status.error().where.empty()) return status;
   Error error = std::move(status).error();
-  const Type type = types.empty() ? type_for(wanted, {}) : types.front();
-  error.where = map.path().child(type, name).to_string();
+  error.where = map.path().child(now.type().value_or(type_for(wanted, {})), name).to_string();
   return error;
 }
 
@@ -441,13 +436,10 @@ Status write_map(MapRef map, const json& wanted, Manner manner) {
     for (const Child& child : map.children()) {
       if (wanted.contains(child.name) || is_reserved(child.name)) continue;
       stays = true;  // others may take out the rest meanwhile
-      if (Status status = map.remove(child.name, child.type); !status.ok()) return status;
+      if (Status status = map.remove(child.name); !status.ok()) return status;
     }
   }
-  // JSON does not show that a node of a tree has properties where there are none.
-  const bool is_of_node =
-      at != NodeTree::root && store.tree.node(store.tree.node(at).parent).type == Type::tree;
-  if (stays && !is_of_node) {
+  if (stays) {
     if (Status status = keep(map); !status.ok()) return status;
   }
   for (auto it = wanted.begin(); it != wanted.end(); ++it) {
@@ -496,25 +488,56 @@ Status from_json(Transaction& transaction, MapRef above, const Path& path,
         std::string("only a JSON object can be imported, got type ") + json.type_name(),
         whole.to_string());
   }
-  return whole_or_nothing(transaction, remove_missing,
-                          [&](Manner manner) { return write_map(above.at(path), json, manner); });
+  return whole_or_nothing(transaction, remove_missing, [&](Manner manner) -> Status {
+    const MapRef map = above.at(path);
+    REJOIN_TRY(make_way_at(map));
+    if (remove_missing && !path.is_root() && ViewAccess::by_name(map)) {
+      Store& store = *ViewAccess::store(map);
+      const Name name(store, ViewAccess::held_node(map));
+      if (name.type() != Type::map) REJOIN_TRY(vacate(store, name));
+    }
+    REJOIN_TRY(ViewAccess::begin_writing(map));
+    return write_map(map, json, manner);
+  });
 }
 
 Status put_json(Transaction& transaction, MapRef map, const std::string& name,
                 const nlohmann::json& json) {
-  return whole_or_nothing(
-      transaction, true, [&](Manner manner) { return write_name(map, name, false, json, manner); });
+  return whole_or_nothing(transaction, true, [&](Manner manner) -> Status {
+    REJOIN_TRY(ViewAccess::begin_writing(map));
+    return write_name(map, name, false, json, manner);
+  });
 }
 
 Status insert_json(Transaction& transaction, ListRef list, std::size_t index,
                    const nlohmann::json& elements) {
   REJOIN_ASSERT(elements.is_array());
-  return whole_or_nothing(transaction, true, [&](Manner manner) {
-    if (Status made = make_way_at(list); !made.ok()) return made;
+  return whole_or_nothing(transaction, true, [&](Manner manner) -> Status {
+    REJOIN_TRY(ViewAccess::begin_writing(list));
+    REJOIN_TRY(remove_overruled(*ViewAccess::store(list), ViewAccess::held_node(list)));
     if (manner.keep_containers && !list.exists() && index == 0) {
       if (Status status = keep(list); !status.ok()) return status;
     }
     return insert_elements(list, index, elements, 0, elements.size(), manner);
+  });
+}
+
+Status set_json(Transaction& transaction, ListRef list, std::size_t index,
+                const nlohmann::json& json) {
+  if (is_scalar(json) || index >= list.size()) {
+    REJOIN_TRY_ASSIGN(const Value value, is_scalar(json) ? value_from_json(json) : Value());
+    return list.set(index, value);
+  }
+  return whole_or_nothing(transaction, true, [&](Manner manner) -> Status {
+    REJOIN_TRY(ViewAccess::begin_writing(list));
+    const Result<ListRef> nested = list.list(index);
+    if (nested && json.is_array()) return write_list(*nested, json, manner);
+    const Result<MapRef> map = list.map(index);
+    if (map && !nested && is_update_of(Excerpt::of_view(*map).to_json(), json, true)) {
+      return write_map(*map, json, manner);
+    }
+    REJOIN_TRY(insert_elements(list, index + 1, nlohmann::json::array({json}), 0, 1, manner));
+    return list.remove(index);
   });
 }
 

@@ -6,7 +6,6 @@
 
 #include "json/sorted_sets.h"
 #include "json/values.h"
-#include "types/view_access.h"
 
 namespace rejoin {
 
@@ -61,19 +60,6 @@ Type type_for(const json& wanted, std::optional<Type> shown) {
       break;
   }
   return plain;
-}
-
-std::vector<Type> types_named(const MapView& map, const std::string& name) {
-  std::vector<Type> types;
-  const Store& store = *ViewAccess::store(map);
-  const NodeIndex at = ViewAccess::node(map);
-  const Value key(name);
-  for (std::uint8_t number = 1; is_known_type(number); ++number) {
-    const NodeIndex child = store.tree.find_child(at, static_cast<Type>(number), key);
-    if (child != no_node && store.tree.node(child).live > 0)
-      types.push_back(static_cast<Type>(number));
-  }
-  return types;
 }
 
 }  // namespace rejoin

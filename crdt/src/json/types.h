@@ -3,8 +3,6 @@
 
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
-#include <string>
-#include <vector>
 
 #include "rejoin/crdt/document.h"
 
@@ -15,8 +13,5 @@ bool is_tree(const nlohmann::json& wanted);
 
 // The type under which `wanted` is written to a child that is shown with type `shown`.
 Type type_for(const nlohmann::json& wanted, std::optional<Type> shown);
-
-// Under which types a map has a child of this name, in ascending order.
-std::vector<Type> types_named(const MapView& map, const std::string& name);
 
 }  // namespace rejoin

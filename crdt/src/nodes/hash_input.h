@@ -10,6 +10,9 @@
 
 namespace rejoin {
 
+// XXH3-64, for tables in memory.
+std::uint64_t table_hash(std::string_view bytes, std::uint64_t seed);
+
 // A buffer on the stack for the short inputs of hashes; longer contents are hashed first.
 class HashInput {
  public:

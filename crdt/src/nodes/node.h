@@ -1,9 +1,12 @@
 // A node of a document's tree: a cell, and where it stands.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <type_traits>
 #include <vector>
 
@@ -39,9 +42,24 @@ struct Node {
   bool has_memo = false;         // in Memos
   bool used = false;             // since the last attempt to evict it
   Value key;
-  Cell cell;
+  [[no_unique_address]] Cell cell;  // the following flags take its padding
+  bool shares_name = false;         // its map has a resident child of that name and another type
+  bool is_name_loaded = false;      // no such child is evicted
+  bool has_float_parts = false;     // or has had them
   std::unique_ptr<CellExtra> extra;
 };
+
+// The counters in the map that holds the fractional amounts of a number (names/number.h).
+inline constexpr std::array<std::string_view, 3> float_part_names = {"rejoin.units", "rejoin.nanos",
+                                                                     "rejoin.attos"};
+inline bool is_float_part(Type type, const Value& key) {
+  return type == Type::counter && std::ranges::count(float_part_names, key.contents()) > 0;
+}
+// A part has at most two live cells, so a large map needs no lookups on disk.
+inline bool may_have_float_parts(const Node& node) {
+  return node.has_float_parts ||
+         (node.partial && node.type == Type::map && node.live <= 2 * float_part_names.size() + 1);
+}
 
 // Whether nothing is left of it, so that it can go.
 bool is_empty(const Node& node);

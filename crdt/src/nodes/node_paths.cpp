@@ -41,7 +41,7 @@ void encode_steps(const NodeTree& tree, NodeIndex index, std::vector<NodeIndex>&
 
 }  // namespace
 
-void encode_node_path(const NodeTree& tree, NodeIndex index, std::vector<NodeIndex>& previous,
+[[gnu::flatten]] void encode_node_path(const NodeTree& tree, NodeIndex index, std::vector<NodeIndex>& previous,
                       Writer& out) {
   encode_steps(tree, index, previous, out, [&](std::size_t, const Value& key) { key.encode(out); });
 }

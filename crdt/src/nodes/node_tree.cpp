@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <bit>
 #include <utility>
 
 #include "nodes/hash_input.h"
@@ -30,50 +31,89 @@ StateHash child_hash(const StateHash& parent, Type type, const Value& key) {
 
 NodeTree::NodeTree() {
   table_.assign(64, Slot{0, no_node});
-  const NodeIndex index = new_node(no_node, Type::map, Value(), hash_bytes("rejoin root"));
+  const NodeIndex index = new_node(no_node, Type::map, Value(), 0);
   REJOIN_ASSERT(index == root);
+  node(root).path_hash = hash_bytes("rejoin root");
+  node(root).is_name_loaded = true;
 }
 
 std::size_t NodeTree::memory_bytes() const {
   return pool_.memory_bytes() + table_.size() * sizeof(Slot);
 }
 
-NodeIndex NodeTree::find_child_hashed(NodeIndex parent, Type type, const Value& key,
-                                      const StateHash& hash) const {
+[[gnu::flatten]] std::uint32_t NodeTree::name_hash(NodeIndex parent, const Value& key) const {
+  const StateHash& above = node(parent).path_hash;
+  const auto hash = [&](std::string_view bytes) {
+    return static_cast<std::uint32_t>(table_hash(bytes, above.low + above.high));
+  };
+  if (key.is_string() || key.is_bytes()) return hash(key.contents());
+  if (!key.is_integer()) return static_cast<std::uint32_t>(child_hash(above, Type::element, key).low);
+  const auto bytes = std::bit_cast<std::array<char, 8>>(key.as_integer());
+  return hash({bytes.data(), bytes.size()});
+}
+
+template <class IsWanted>
+NodeIndex NodeTree::probe(NodeIndex parent, const Value& key, std::uint32_t hash,
+                          IsWanted is_wanted) const {
   const std::size_t mask = table_.size() - 1;
-  for (std::size_t slot = hash.low & mask;; slot = (slot + 1) & mask) {
+  for (std::size_t slot = hash & mask;; slot = (slot + 1) & mask) {
     const NodeIndex candidate = table_[slot].node;
     if (candidate == no_node) return no_node;
-    if (table_[slot].hash != static_cast<std::uint32_t>(hash.low)) continue;
+    if (table_[slot].hash != hash) continue;
     const Node& n = node(candidate);
-    if (n.path_hash == hash && n.parent == parent && n.type == type && n.key == key) {
-      return candidate;
-    }
+    if (n.parent == parent && n.key == key && is_wanted(candidate, n)) return candidate;
   }
 }
 
-NodeIndex NodeTree::find_or_load_child(NodeIndex parent, Type type, const Value& key,
-                                       const StateHash& hash) const {
-  const NodeIndex found = find_child_hashed(parent, type, key, hash);
-  if (found == no_node) return loader_->load_child(parent, type, key, hash);
-  const std::atomic_ref used(pool_[found].used);  // readers may share the tree
+[[gnu::flatten]] NodeIndex NodeTree::find_child_hashed(NodeIndex parent, Type type, const Value& key,
+                                      std::uint32_t hash) const {
+  return probe(parent, key, hash, [type](NodeIndex, const Node& n) { return n.type == type; });
+}
+
+void NodeTree::note_use(NodeIndex index) const {
+  const std::atomic_ref used(pool_[index].used);  // readers may share the tree
   if (!used.load(std::memory_order_relaxed)) used.store(true, std::memory_order_relaxed);
+}
+
+NodeIndex NodeTree::find_or_load_child(NodeIndex parent, Type type, const Value& key,
+                                       std::uint32_t hash) const {
+  const NodeIndex found = find_child_hashed(parent, type, key, hash);
+  if (found == no_node) return loader_->load_child(parent, type, key);
+  note_use(found);
   return found;
 }
 
 NodeIndex NodeTree::find_child(NodeIndex parent, Type type, const Value& key) const {
   if (!node(parent).partial) return find_resident_child(parent, type, key);
-  return find_or_load_child(parent, type, key, child_hash(node(parent).path_hash, type, key));
+  return find_or_load_child(parent, type, key, name_hash(parent, key));
 }
 
-StateHash NodeTree::hash_of_child(NodeIndex parent, const Step& step) const {
-  return child_hash(node(parent).path_hash, step.type, step.key);
+Namesakes NodeTree::find_resident_name(NodeIndex parent, const Value& key) const {
+  Namesakes found;
+  if (node(parent).first_child == no_node) return found;
+  probe(parent, key, name_hash(parent, key), [&](NodeIndex index, const Node& n) {
+    found.push_back(index);
+    return !n.shares_name;
+  });
+  // The order of the table depends on what was evicted.
+  std::ranges::sort(found, {}, [&](NodeIndex index) { return node(index).type; });
+  return found;
+}
+
+Namesakes NodeTree::find_name(NodeIndex parent, const Value& key) const {
+  Namesakes found = find_resident_name(parent, key);
+  if (!node(parent).partial) return found;
+  if (found.empty() || !node(found.front()).is_name_loaded) {
+    loader_->load_name(parent, key);
+    found = find_resident_name(parent, key);
+  }
+  for (const NodeIndex index : found) note_use(index);
+  return found;
 }
 
 NodeIndex NodeTree::add_child(NodeIndex parent, Type type, const Value& key) {
   const std::size_t doomed = doomed_count();
-  const NodeIndex index =
-      new_node(parent, type, key, child_hash(node(parent).path_hash, type, key));
+  const NodeIndex index = new_node(parent, type, key, name_hash(parent, key));
   forget_doomed(doomed);
   return index;
 }
@@ -88,11 +128,11 @@ void NodeTree::start_generations_after(const NodeTree& other) {
 
 NodeIndex NodeTree::find_resident_child(NodeIndex parent, Type type, const Value& key) const {
   if (node(parent).first_child == no_node) return no_node;
-  return find_child_hashed(parent, type, key, child_hash(node(parent).path_hash, type, key));
+  return find_child_hashed(parent, type, key, name_hash(parent, key));
 }
 
 NodeIndex NodeTree::find_or_create_child(NodeIndex parent, Type type, const Value& key) {
-  const StateHash hash = child_hash(node(parent).path_hash, type, key);
+  const std::uint32_t hash = name_hash(parent, key);
   NodeIndex found = no_node;
   if (node(parent).partial) {
     found = find_or_load_child(parent, type, key, hash);
@@ -158,7 +198,7 @@ bool NodeTree::is_live(const Node& n) const {
   return live;
 }
 
-NodeIndex NodeTree::new_node(NodeIndex parent, Type type, const Value& key, const StateHash& hash) {
+NodeIndex NodeTree::new_node(NodeIndex parent, Type type, const Value& key, std::uint32_t hash) {
   NodeIndex index = free_;
   if (index != no_node) {
     free_ = node(index).next_sibling;
@@ -169,7 +209,6 @@ NodeIndex NodeTree::new_node(NodeIndex parent, Type type, const Value& key, cons
   Node& n = node(index);  // as new: free_node resets it
   n.generation = std::max(n.generation, generation_min_);
   n.next_sibling = no_node;
-  n.path_hash = hash;
   n.parent = parent;
   n.type = type;
   n.key = key;
@@ -177,11 +216,13 @@ NodeIndex NodeTree::new_node(NodeIndex parent, Type type, const Value& key, cons
   had_bounded_counter_ |= type == Type::bounded_counter;
   if (parent != no_node) {
     Node& p = node(parent);
+    n.path_hash = child_hash(p.path_hash, type, key);
     n.next_sibling = p.first_child;
     if (p.first_child != no_node) node(p.first_child).previous_sibling = index;
     p.first_child = index;
     if ((table_used_ + 1) * 3 > table_.size() * 2) grow_table();
-    table_insert({static_cast<std::uint32_t>(hash.low), index});
+    if (table_insert({hash, index}) && p.type == Type::map) note_namesakes(parent, key);
+    if (is_float_part(type, key)) p.has_float_parts = had_shared_names_ = true;
     ++table_used_;
     child_order_.note_change(index);
   }
@@ -192,16 +233,35 @@ NodeIndex NodeTree::new_node(NodeIndex parent, Type type, const Value& key, cons
   return index;
 }
 
-void NodeTree::table_insert(Slot entry) {
+void NodeTree::note_namesakes(NodeIndex parent, const Value& key) {
+  Namesakes all;
+  probe(parent, key, name_hash(parent, key), [&](NodeIndex index, const Node&) {
+    all.push_back(index);
+    return false;
+  });
+  had_shared_names_ |= all.size() > 1;
+  const bool is_loaded =
+      std::ranges::any_of(all, [&](NodeIndex index) { return node(index).is_name_loaded; });
+  for (const NodeIndex index : all) {
+    node(index).shares_name = all.size() > 1;
+    node(index).is_name_loaded = is_loaded;
+  }
+}
+
+bool NodeTree::table_insert(Slot entry) {
   const std::size_t mask = table_.size() - 1;
   std::size_t slot = entry.hash & mask;
-  while (table_[slot].node != no_node) slot = (slot + 1) & mask;
+  bool has_twin = false;
+  for (; table_[slot].node != no_node; slot = (slot + 1) & mask) {
+    has_twin |= table_[slot].hash == entry.hash;
+  }
   table_[slot] = entry;
+  return has_twin;
 }
 
 void NodeTree::table_erase(NodeIndex index) {
   const std::size_t mask = table_.size() - 1;
-  std::size_t slot = node(index).path_hash.low & mask;
+  std::size_t slot = name_hash(node(index).parent, node(index).key) & mask;
   while (table_[slot].node != index) slot = (slot + 1) & mask;
   // Backward-shift deletion: no tombstones.
   for (std::size_t next = (slot + 1) & mask; table_[next].node != no_node;
@@ -259,6 +319,7 @@ void NodeTree::unlink(NodeIndex index) {
   Node& n = node(index);
   child_order_.note_change(index);
   table_erase(index);
+  if (n.shares_name) note_namesakes(n.parent, n.key);
   Node& p = node(n.parent);
   if (n.previous_sibling != no_node) {
     node(n.previous_sibling).next_sibling = n.next_sibling;

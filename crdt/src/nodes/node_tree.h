@@ -2,6 +2,7 @@
 // holds nothing goes when the change that emptied it is complete.
 #pragma once
 
+#include <boost/container/small_vector.hpp>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -19,10 +20,13 @@ namespace rejoin {
 class ChildLoader {
  public:
   virtual ~ChildLoader() = default;
-  virtual NodeIndex load_child(NodeIndex parent, Type type, const Value& key,
-                               const StateHash& hash) = 0;
+  virtual NodeIndex load_child(NodeIndex parent, Type type, const Value& key) = 0;
+  virtual void load_name(NodeIndex parent, const Value& key) = 0;  // the children of all types
   virtual void load_children(NodeIndex parent) = 0;
 };
+
+// The children of a map that have one name, and different types.
+using Namesakes = boost::container::small_vector<NodeIndex, 4>;
 
 class NodeTree {
  public:
@@ -46,7 +50,8 @@ class NodeTree {
   // In an empty tree: no reference to a node of `other` will resolve here.
   void start_generations_after(const NodeTree& other);
   NodeIndex find_resident_child(NodeIndex parent, Type type, const Value& key) const;
-  StateHash hash_of_child(NodeIndex parent, const Step& step) const;
+  Namesakes find_resident_name(NodeIndex parent, const Value& key) const;
+  std::uint32_t name_hash(NodeIndex parent, const Value& key) const;
   NodeIndex add_child(NodeIndex parent, Type type, const Value& key);  // not doomed
   void unlink(NodeIndex index);                                        // of a node without children
   std::size_t doomed_count() const { return doomed_.size(); }
@@ -55,6 +60,7 @@ class NodeTree {
   // -- by path; these load evicted nodes --
   NodeIndex find_child(NodeIndex parent, Type type, const Value& key) const;
   NodeIndex find_or_create_child(NodeIndex parent, Type type, const Value& key);
+  Namesakes find_name(NodeIndex parent, const Value& key) const;
   NodeIndex find(const Path& path) const;
   NodeIndex find_or_create(const Path& path);
   Path path_of(NodeIndex index) const;
@@ -97,6 +103,13 @@ class NodeTree {
   }
 
   // -- what is shown --
+  // Whether the node is certainly all that its name holds. Otherwise, ask names/name.h.
+  bool is_whole_name(const Node& n) const {
+    return !n.shares_name && !may_have_float_parts(n) &&
+           (n.is_name_loaded || !node(n.parent).partial);
+  }
+  // False only if that has held for every node so far, apart from evicted ones.
+  bool had_shared_names() const { return had_shared_names_; }
   bool is_live(const Node& node) const;  // the node's own cell shows something
   bool removal_wins(const Node& node) const {
     return node.type == Type::disable_flag ||
@@ -117,19 +130,24 @@ class NodeTree {
   void set_loading(bool loading) { pool_.set_loading(loading); }
 
  private:
-  // Open addressing, linear probing, by part of the path hash: it stands beside the index, so that
-  // nothing but a hit touches a node.
+  // Open addressing with linear probing. The hash omits the type, so one probe finds all types of a
+  // name. It is stored beside the index, so that only a hit touches a node.
   struct Slot {
     std::uint32_t hash;
     NodeIndex node;
   };
 
+  // Returns the first resident child of that name for which `is_wanted` holds.
+  template <class IsWanted>
+  NodeIndex probe(NodeIndex parent, const Value& key, std::uint32_t hash, IsWanted is_wanted) const;
   NodeIndex find_child_hashed(NodeIndex parent, Type type, const Value& key,
-                              const StateHash& hash) const;
+                              std::uint32_t hash) const;
   NodeIndex find_or_load_child(NodeIndex parent, Type type, const Value& key,
-                               const StateHash& hash) const;
-  NodeIndex new_node(NodeIndex parent, Type type, const Value& key, const StateHash& hash);
-  void table_insert(Slot entry);
+                               std::uint32_t hash) const;
+  void note_use(NodeIndex index) const;
+  NodeIndex new_node(NodeIndex parent, Type type, const Value& key, std::uint32_t hash);
+  void note_namesakes(NodeIndex parent, const Value& key);
+  bool table_insert(Slot entry);  // returns whether it has passed an equal hash
   void table_erase(NodeIndex index);
   void grow_table();
 
@@ -142,6 +160,7 @@ class NodeTree {
   std::size_t table_used_ = 0;
   std::vector<NodeIndex> doomed_;
   bool had_bounded_counter_ = false;
+  bool had_shared_names_ = false;
   ChildLoader* loader_ = nullptr;
   std::uint32_t generation_min_ = 0;
   std::uint32_t generation_max_ = 0;

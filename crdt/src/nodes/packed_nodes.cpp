@@ -14,8 +14,10 @@ namespace rejoin {
 namespace {
 
 constexpr bool Node::*flags[] = {
-    &Node::in_use,   &Node::dirty,        &Node::stored,          &Node::changed, &Node::doomed,
-    &Node::has_memo, &Node::awaits_prune, &Node::awaits_settling, &Node::split,   &Node::partial};
+    &Node::in_use,      &Node::dirty,          &Node::stored,         &Node::changed,
+    &Node::doomed,      &Node::has_memo,       &Node::awaits_prune,   &Node::awaits_settling,
+    &Node::split,       &Node::partial,        &Node::shares_name,    &Node::is_name_loaded,
+    &Node::has_float_parts};
 constexpr NodeIndex Node::*links[] = {&Node::parent, &Node::first_child, &Node::next_sibling,
                                       &Node::previous_sibling};
 

@@ -230,7 +230,13 @@ void Pager::evict_units(std::size_t bytes) {
 
 void Pager::unload(NodeIndex top) {
   const NodeIndex parent = tree_.node(top).parent;
-  set_partial(parent, true);
+  if (!tree_.node(parent).partial) {
+    set_partial(parent, true);
+    stored_types_[parent] = {};
+  }
+  if (const auto stored = stored_types_.find(parent); stored != stored_types_.end()) {
+    stored->second.set(static_cast<std::size_t>(tree_.node(top).type));
+  }
   const StateHash& place = tree_.node(parent).path_hash;
   const auto first_live = first_live_names_.find({place.low, place.high});
   if (first_live != first_live_names_.end() && tree_.node(top).live > 0) {

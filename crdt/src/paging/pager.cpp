@@ -21,7 +21,7 @@ constexpr std::size_t first_live_names_max = 1024;
 constexpr char least_type = 1;
 
 bool is_reserved(NodeIndex parent, const Value& key) {
-  return parent == NodeTree::root && key.contents().starts_with("rejoin.");
+  return parent == NodeTree::root && is_system_name(key.contents());
 }
 
 Step decode_child_step(std::string_view bytes, Type parent = Type::map) {
@@ -129,6 +129,22 @@ Status read_unit(ScanFrom scan, std::string_view key, StoredCells& cells, std::s
         return fits;
       });
   return !scanned || fits ? scanned : too_much_to_load(bytes_max);
+}
+
+Result<TypeSet> read_stored_types(ScanFrom scan, std::string_view map) {
+  TypeSet types;
+  for (std::uint8_t next = least_type; is_known_type(next);) {
+    std::uint8_t found = 0;
+    REJOIN_TRY(scan(std::string(map) + static_cast<char>(next),
+                    [&](std::string_view key, std::string_view) {
+                      if (key.starts_with(map)) found = static_cast<std::uint8_t>(key[map.size()]);
+                      return false;
+                    }));
+    if (!is_known_type(found)) break;
+    types.set(found);
+    next = found + 1;
+  }
+  return types;
 }
 
 StoredCells Pager::read_unit(const std::string& key) const {
@@ -257,38 +273,74 @@ void Pager::set_partial(NodeIndex map, bool is_partial) {
   for (std::size_t* count : {&partial_maps_, &cache_->partial_maps}) {
     *count = is_partial ? *count + 1 : *count - 1;
   }
+  stored_types_.erase(map);
 }
 
-std::optional<Pager::Absence>& Pager::absence_slot(const StateHash& path_hash) {
+std::optional<Pager::Absence>& Pager::absence_slot(NodeIndex parent, const Value& key) {
   absent_.resize(absence_slots);
-  return absent_[path_hash.low % absence_slots];
+  return absent_[tree_.name_hash(parent, key) % absence_slots];
 }
 
-void Pager::note_absent(NodeIndex parent, const Step& step, const StateHash& hash) {
+void Pager::note_absent(NodeIndex parent, const Step& step) {
   if (is_reserved(parent, step.key) && absent_reserved_.size() < absent_reserved_max) {
     absent_reserved_.push_back(step);
-  } else {
-    absence_slot(hash) = {tree_.ref(parent), step};
+    return;
   }
+  std::optional<Absence>& absence = absence_slot(parent, step.key);
+  if (!absence || absence->parent != tree_.ref(parent) || absence->key != step.key) {
+    absence = {tree_.ref(parent), step.key, {}};
+  }
+  absence->types.set(static_cast<std::size_t>(step.type));
 }
 
 void Pager::forget_absence(const Node& node) {
-  if (!absent_.empty()) absence_slot(node.path_hash).reset();
+  if (!absent_.empty()) absence_slot(node.parent, node.key).reset();
+  if (node.shares_name) {
+    for (const NodeIndex other : tree_.find_resident_name(node.parent, node.key)) {
+      tree_.node(other).is_name_loaded = false;
+    }
+  }
   if (!is_reserved(node.parent, node.key)) return;
   are_reserved_resident_ = false;
   std::erase_if(absent_reserved_,
                 [&](const Step& step) { return step.type == node.type && step.key == node.key; });
 }
 
-bool Pager::is_known_absent(NodeIndex parent, const Step& step, const StateHash& hash) const {
+bool Pager::is_known_absent(NodeIndex parent, const Step& step) const {
   if (is_unindexed_expiry_map(parent, step)) return true;
   if (is_reserved(parent, step.key) &&
       (are_reserved_resident_ || std::ranges::count(absent_reserved_, step) > 0)) {
     return true;
   }
+  const auto type = static_cast<std::size_t>(step.type);
+  const auto stored = stored_types_.find(parent);
+  if (stored != stored_types_.end() && !stored->second[type]) return true;
   if (absent_.empty()) return false;
-  const std::optional<Absence>& absence = absent_[hash.low % absence_slots];
-  return absence && tree_.resolve(absence->parent) == parent && absence->step == step;
+  const auto& absence = absent_[tree_.name_hash(parent, step.key) % absence_slots];
+  return absence && tree_.resolve(absence->parent) == parent && absence->key == step.key &&
+         absence->types[type];
+}
+
+TypeSet Pager::unread_types(NodeIndex parent, const Value& key) const {
+  const auto stored = stored_types_.find(parent);
+  TypeSet types = stored == stored_types_.end() ? ~TypeSet() : stored->second;
+  for (const NodeIndex resident : tree_.find_resident_name(parent, key)) {
+    if (tree_.node(resident).is_name_loaded) return {};
+    types.reset(static_cast<std::size_t>(tree_.node(resident).type));
+  }
+  TypeSet unread;
+  for (std::uint8_t number = 1; is_known_type(number); ++number) {
+    const Type type{number};
+    unread[number] =
+        types[number] && type != Type::element && !is_known_absent(parent, {type, key});
+  }
+  return unread;
+}
+
+void Pager::note_name_loaded(NodeIndex parent, const Value& key) {
+  for (const NodeIndex child : tree_.find_resident_name(parent, key)) {
+    tree_.node(child).is_name_loaded = true;
+  }
 }
 
 // Until the map of expiries is first split, their index is built from it, so it stays in memory.
@@ -299,13 +351,36 @@ bool Pager::is_unindexed_expiry_map(NodeIndex parent, const Step& step) const {
 
 // ---- On demand ----
 
-NodeIndex Pager::load_child(NodeIndex parent, Type type, const Value& key, const StateHash& hash) {
+NodeIndex Pager::load_child(NodeIndex parent, Type type, const Value& key) {
   const Step step{type, key};
-  if (is_building_ || is_known_absent(parent, step, hash)) return no_node;
+  if (is_building_ || is_known_absent(parent, step)) return no_node;
   if (exclude_readers()) return tree_.find_child(parent, type, key);
   const NodeIndex child = load(parent, step);
-  if (child == no_node) note_absent(parent, step, hash);
+  if (child == no_node) note_absent(parent, step);
   return child;
+}
+
+// A reader that needs no disk changes nothing, so that it does not exclude the others.
+void Pager::load_name(NodeIndex parent, const Value& key) {
+  if (is_building_) return;
+  if (unread_types(parent, key).any()) {
+    if (exclude_readers() && !tree_.node(parent).partial) return;
+    if (!stored_types_.contains(parent)) {
+      const auto scan = [&](std::string_view from, const CellSource::Visitor& visit) {
+        return source_->scan(from, visit);
+      };
+      const Result<TypeSet> stored = read_stored_types(scan, stored_key(tree_, parent));
+      if (!stored) fail(stored.error());
+      stored_types_[parent] = *stored;
+    }
+    const TypeSet types = unread_types(parent, key);
+    for (std::uint8_t number = 1; is_known_type(number); ++number) {
+      if (types[number]) tree_.find_child(parent, Type{number}, key);
+    }
+  } else if (!store_.undo.is_open()) {
+    return;
+  }
+  note_name_loaded(parent, key);
 }
 
 void Pager::load_children(NodeIndex parent) {

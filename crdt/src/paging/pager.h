@@ -5,6 +5,7 @@
 // and the counts of live cells and tombstones always include what is evicted.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -29,6 +30,11 @@ class Store;
 // adds their memory to `bytes`. `limit_exceeded` if that comes to more than `bytes_max`.
 Status read_unit(ScanFrom scan, std::string_view key, StoredCells& cells, std::size_t& bytes,
                  std::size_t bytes_max);
+
+// Stored keys sort by type first, so each type of a name takes its own lookup. A partial map
+// therefore remembers which types its stored children have.
+using TypeSet = std::bitset<32>;
+Result<TypeSet> read_stored_types(ScanFrom scan, std::string_view map);
 
 // Functions that load throw LoadError, and leave the state unchanged.
 class Pager final : public ChildLoader {
@@ -60,8 +66,8 @@ class Pager final : public ChildLoader {
   void open(const RootSummary& root, std::string_view header);
   void preload();
 
-  NodeIndex load_child(NodeIndex parent, Type type, const Value& key,
-                       const StateHash& hash) override;
+  NodeIndex load_child(NodeIndex parent, Type type, const Value& key) override;
+  void load_name(NodeIndex parent, const Value& key) override;
   void load_children(NodeIndex parent) override;
   void load_children_of_type(NodeIndex parent, Type type);
   void load_below(NodeIndex index);
@@ -82,8 +88,13 @@ class Pager final : public ChildLoader {
                      FunctionRef<bool(std::string_view)> is_end,
                      FunctionRef<void(NodeIndex)> visit);
 
-  // For a Prefetch: the key of the first unit on a path that must be read from the source.
-  std::optional<std::string> first_evicted(std::span<const Step> steps);
+  // For a Prefetch: the keys of the first units on a path that must be read from the source.
+  struct Evicted {
+    std::vector<std::string> units;
+    std::optional<std::string> unsurveyed_map;  // their parent, if its stored types are unknown
+  };
+  Evicted first_evicted(std::span<const Step> steps, bool of_all_types);
+  void note_stored_types(const std::string& map, TypeSet types);
   // Builds that unit from cells that were read since the last durable checkpoint, if it is still
   // evicted. Returns whether it is a split map.
   bool install(const std::string& key, const StoredCells& cells);
@@ -128,10 +139,11 @@ class Pager final : public ChildLoader {
   using Units = std::unordered_map<NodeIndex, Unit, std::hash<NodeIndex>, std::equal_to<>,
                                    PoolAllocator<std::pair<const NodeIndex, Unit>>>;
 
-  // A child that the source lacks. Path hashes of short names collide, so it is stored in full.
+  // The types of a name that the source lacks.
   struct Absence {
     NodeRef parent;
-    Step step;
+    Value key;
+    TypeSet types;
   };
 
   StoredCells read_unit(const std::string& key) const;
@@ -143,16 +155,18 @@ class Pager final : public ChildLoader {
   NodeIndex add_unit(NodeIndex parent, const Step& step,
                      std::span<const Document::StoredCell> cells);
   Status build(NodeIndex top, std::span<const Document::StoredCell> cells);
-  // The partial map at which a path leaves the resident nodes, and the next step.
-  std::optional<std::pair<NodeIndex, Step>> first_missing(std::span<const Step> steps);
+  NodeIndex find_resident(std::span<const Step> steps) const;
+  // The types of a name in a partial map that only the source can rule out.
+  TypeSet unread_types(NodeIndex parent, const Value& key) const;
+  void note_name_loaded(NodeIndex parent, const Value& key);
   void visit_briefly(NodeIndex parent, const Step& step, FunctionRef<void(NodeIndex)> visit);
   bool has_deleted_below(std::string_view key) const;
   [[noreturn]] void fail(Error error) const;
   void set_partial(NodeIndex map, bool is_partial);
-  std::optional<Absence>& absence_slot(const StateHash& path_hash);
-  void note_absent(NodeIndex parent, const Step& step, const StateHash& hash);
+  std::optional<Absence>& absence_slot(NodeIndex parent, const Value& key);
+  void note_absent(NodeIndex parent, const Step& step);
   void forget_absence(const Node& node);
-  bool is_known_absent(NodeIndex parent, const Step& step, const StateHash& hash) const;
+  bool is_known_absent(NodeIndex parent, const Step& step) const;
 
   bool is_unindexed_expiry_map(NodeIndex parent, const Step& step) const;
   Size measure(NodeIndex top) const;
@@ -183,7 +197,8 @@ class Pager final : public ChildLoader {
   // Cells that the source may still show, with the checkpoint that deletes each.
   std::map<std::string, std::uint64_t, std::less<>> deleted_;
   std::vector<std::string> deleted_summaries_;
-  std::vector<std::optional<Absence>> absent_;  // a direct-mapped cache
+  std::vector<std::optional<Absence>> absent_;           // a direct-mapped cache
+  std::unordered_map<NodeIndex, TypeSet> stored_types_;  // of partial maps; looked up only
   // A host looks for the root's reserved children after every change, which must not need the disk.
   std::vector<Step> absent_reserved_;
   bool are_reserved_resident_ = true;

@@ -175,10 +175,15 @@ void ScoreIndex::divide(Directory& directory, std::size_t bucket) const {
   };
   buckets.back().count = 0;
   const auto next = at + 1;
+  std::string last;  // of a full bucket
   scan(at->first, [&](std::string_view key, std::string_view) {
     if (next != directory.buckets.end() && key >= next->first) return false;
-    if (buckets.back().count >= divided.bucket_size) append({std::string(key)});
-    ++buckets.back().count;
+    if (buckets.back().count >= divided.bucket_size) {
+      // A member can exceed the whole directory, so a bucket begins at the shortest prefix.
+      const auto differs = std::ranges::mismatch(key, last).in1;
+      append({std::string(key.begin(), differs + 1)});
+    }
+    if (++buckets.back().count >= divided.bucket_size) last = key;
     return true;
   });
   std::for_each(next, directory.buckets.end(), append);

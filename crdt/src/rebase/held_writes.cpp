@@ -87,6 +87,15 @@ const char* to_string(HeldWrite::Reason reason) {
   return names[static_cast<std::size_t>(reason)];
 }
 
+Path enclosing_entry(const Path& path) {
+  Path entry;
+  for (const Step& step : path.steps()) {
+    entry = entry.child(Type::map, step.key);
+    if (step.type != Type::map) break;
+  }
+  return entry;
+}
+
 Result<NodeIndex> begin_held_write(Store& store, const Path& path, HeldWrite::Reason reason,
                                    const std::string& node, const std::string& id) {
   // The reasons of a repair are stored in a trailing field.
@@ -123,6 +132,11 @@ Status hold_value(Transaction& transaction, const Path& path, HeldWrite::Reason 
 
 bool is_value_held(const Document& document, const Path& path, const std::string& json) {
   return document.root().map(held_map).reg(held_value_id(path, json)).get().has_value();
+}
+
+bool was_value_held(const Store& store, const Path& path, const std::string& json) {
+  return store.tree.find(Path().map(held_map).child(Type::reg, held_value_id(path, json))) !=
+         no_node;
 }
 
 std::vector<HeldWrite> held_writes(const Document& document) {
@@ -166,12 +180,13 @@ Status reapply_held_write(Transaction& transaction, const std::string& id) {
                       path.to_string());
   }
   Store& store = *ViewAccess::store(transaction.root());
-  for (const NodeIndex from : store.expiries.named(path, held->mirror)) {
-    const NodeIndex to = store.tree.find_or_create(
-        path.parent().child(store.tree.node(from).type, path.steps().back().key));
-    if (Status cleared = make_way(store, to); !cleared) return cleared;
-    if (Status copied = copy_cells(store, from, to); !copied) return copied;
-  }
+  const Value& name = path.steps().back().key;
+  const NodeIndex from = store.tree.node(store.expiries.named(path, held->mirror).front()).parent;
+  const MapRef to = transaction.root().at(path.parent());
+  REJOIN_TRY(ViewAccess::begin_writing(to));
+  const NodeIndex map = ViewAccess::held_node(to);
+  REJOIN_TRY(make_way(store, store.tree.find_or_create_child(map, Type::map, name)));
+  REJOIN_TRY(copy_value(store, {from, name}, {map, name}));
   return remove_held_write(transaction, id);
 }
 

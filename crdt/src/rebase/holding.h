@@ -8,6 +8,9 @@
 
 namespace rejoin {
 
+// The longest start of a path whose ancestors are all maps, with every step as a map.
+Path enclosing_entry(const Path& path);
+
 // Starts a held write in the open transaction. Returns the map that stands for the parent of
 // `path`, in which the caller puts the content under the path's last name.
 Result<NodeIndex> begin_held_write(Store& store, const Path& path, HeldWrite::Reason reason,
@@ -15,5 +18,7 @@ Result<NodeIndex> begin_held_write(Store& store, const Path& path, HeldWrite::Re
 
 // Whether hold_value() has held this JSON text for the path. Throws LoadError.
 bool is_value_held(const Document& document, const Path& path, const std::string& json);
+// The same, even if it was discarded so recently that its tombstone remains.
+bool was_value_held(const Store& store, const Path& path, const std::string& json);
 
 }  // namespace rejoin

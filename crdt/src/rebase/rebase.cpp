@@ -24,19 +24,6 @@
 #include "types/view_access.h"
 
 namespace rejoin {
-namespace {
-
-// The longest start of a path whose ancestors are all maps, with every step as a map.
-Path enclosing_entry(const Path& path) {
-  Path entry;
-  for (const Step& step : path.steps()) {
-    entry = entry.child(Type::map, step.key);
-    if (step.type != Type::map) break;
-  }
-  return entry;
-}
-
-}  // namespace
 
 class Rebase::Impl : StoreWorker {
  public:
@@ -219,11 +206,8 @@ class Rebase::Impl : StoreWorker {
     if (cells.empty()) {  // only the expiry was written
       store_.writes.put(tree_.find_or_create_child(parent, Type::map, name), Value());
     }
-    for (const NodeIndex cell : cells) {
-      const NodeIndex copy = tree_.find_or_create_child(parent, tree_.node(cell).type, name);
-      if (Status copied = copy_cells(store_, cell, copy); !copied) return copied;
-      if (Status removed = remove_cells(store_, cell); !removed) return removed;
-    }
+    REJOIN_TRY(copy_value(store_, {tree_.find(entry.parent()), name}, {parent, name}));
+    for (const NodeIndex cell : cells) REJOIN_TRY(remove_cells(store_, cell));
     return Timetable(store_).forget(entry, false);
   }
 
@@ -325,7 +309,7 @@ class Rebase::Impl : StoreWorker {
         !known_.includes(element_of_key((list + 1)->key))) {
       return;
     }
-    for (Origin& origin : origins(store_, cell)) {
+    for (Origin& origin : cell_origins(store_, cell)) {
       if (origin.path != path ||
           known_.includes(Dot{origin.first.replica, origin.first.sequence + origin.count - 1})) {
         continue;

@@ -31,13 +31,6 @@ void make_room(Document& document, Document& successor) {
   evict(successor, SIZE_MAX);
 }
 
-// The path with every type at its last step.
-std::vector<Path> typed_paths(const Path& path) {
-  std::vector<Step> steps = Path().map(held_map).map("id").steps();
-  steps.insert(steps.end(), path.steps().begin(), path.steps().end());
-  return mirrored_places(steps, path.depth());
-}
-
 Error cannot_hold(const Path& path) {
   return make_error(ErrorCode::limit_exceeded,
                     "cannot repair the space, because this entry is too large or too deep to be "
@@ -88,14 +81,14 @@ Result<ReplacedValues> replaced_values(Document& document, Document& successor,
 
 bool is_erased(const Path& path, const std::vector<HiddenPlace>& places) {
   if (places.empty()) return false;
-  return std::ranges::any_of(typed_paths(path), [&](const Path& typed) {
+  return std::ranges::any_of(with_every_type(path), [&](const Path& typed) {
     return std::ranges::any_of(
         places, [&](const HiddenPlace& place) { return place.covers(typed.steps()); });
   });
 }
 
 bool has_value_of(const Document& document, const HeldWrite& write) {
-  std::vector<Path> present = typed_paths(write.path);
+  std::vector<Path> present = with_every_type(write.path);
   std::erase_if(present, [&](const Path& path) { return !document.exists(path); });
   if (present.empty()) return write.json == "null";
   return std::ranges::any_of(

@@ -89,7 +89,7 @@ class Finder {
     auto entries = turn(is_anew, [&](bool with) { return told_.entries(place, with); });
     if (!are_same(entries.from, entries.to)) {
       change.entries = std::move(entries);
-    } else if (told_.wrote(place, {Kind::put})) {
+    } else if (told_.wrote(place, {Kind::put}) && (place.type() != Type::list || entries.to.empty())) {
       change.kept.push_back("it has since been overwritten or removed");
     } else if (!entries.to.empty() && !is_sequence(place.type()) && told_.was_there(place)) {
       change.kept.push_back("it has since been rewritten");
@@ -114,11 +114,11 @@ class Finder {
       const bool to = redo_ ? with : without;
       Item item{std::move(element), to && !from, from && !to, false, false};
       const Path below = place.child(Type::map, element_key(first));
-      item.is_container = place.type() == Type::list && item.element.value.is_null() &&
-                          !told_.known_below(below).empty();
+      const bool has_map = place.type() == Type::list && !told_.known_below(below).empty();
+      item.is_container = has_map && item.element.value.is_null();
       if (item.comes) coming.add(first);
-      if (item.is_container && item.comes) coming_.insert(below);
-      if (item.is_container && item.goes) going_.insert(below);
+      if (has_map && item.comes) coming_.insert(below);
+      if (has_map && item.goes) going_.insert(below);
       is_built_upon |= with && without && own.inserted.has(first);
       if (from && to && own.moved.has(first)) {
         item.moves = !others.moved.has(first);

@@ -8,6 +8,7 @@
 #include "cells/element_key.h"
 #include "cells/tree_place.h"
 #include "expiry/removal_marks.h"
+#include "names/name.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/types/tree.h"
 #include "revert/changes.h"
@@ -69,6 +70,7 @@ class Reverting {
   explicit Reverting(Transaction& transaction) : store_(*transaction.store_) {}
 
   Status apply(const Event& event, std::vector<Past>& pasts, bool redo) {
+    own_places_ = places_to_revert(event);
     for (Past& past : pasts) {
       find_changes(event, past, redo);
       if (Status status = apply(*past.changes); !status.ok()) return status;
@@ -106,6 +108,10 @@ class Reverting {
     for (const Change& change : changes.all) {
       const std::size_t size = store_.writes.size();
       const std::size_t kept = result_.kept.size();
+      if (has_another_type(change.place)) {
+        keep(change, "it has since been replaced by a value of another type");
+        continue;
+      }
       const Status status = apply(change);
       if (!status.ok() && status.error().code == ErrorCode::not_found) {
         keep(change, "its enclosing list element has since been removed");
@@ -138,6 +144,31 @@ class Reverting {
       if (Status status = turn_entries(change, *change.entries); !status.ok()) return status;
     }
     return turn_elements(change);
+  }
+
+  // Whether restoring a place would put a second value under a name that a later event has written.
+  bool has_another_type(const Path& place) {
+    if (place.is_root() || is_hidden(place.steps())) return false;
+    store_.writes.settle();
+    const NodeTree& tree = store_.tree;
+    NodeIndex map = NodeTree::root;
+    for (const Step& step : place.steps()) {
+      if (map == no_node || tree.node(map).type != Type::map) return false;
+      const NodeIndex cell = tree.find_child(map, step.type, step.key);
+      if (cell == no_node || tree.node(cell).live == 0) {
+        const Name name(store_, map, step.key);
+        const bool is_of_number = step.type == Type::reg || step.type == Type::counter ||
+                                  (step.type == Type::map && is_float_place(place));
+        return name.type() && !(is_of_number && name.number()) &&
+               !are_near(own_places_, tree.path_of(name.cell()).steps());
+      }
+      map = cell;
+    }
+    return false;
+  }
+  static bool is_float_place(const Path& place) {
+    return std::ranges::any_of(place.steps(),
+                               [](const Step& step) { return is_float_part(step.type, step.key); });
   }
 
   // ---- Where things are now ----
@@ -191,6 +222,9 @@ class Reverting {
         here.push_back({store_.writers.to_dot(entry.dot()), entry.time, entry.value});
       }
     }
+    // The record of an assignment describes elements that the undo does not restore as they were.
+    const bool is_list = change.place.type() == Type::list;
+    if (is_list && !here.empty() && !entries.to.empty()) return {};
     const bool is_mark = change.place.parent().type() == Type::text;
     const auto is_own = [&](const Dot& dot) {  // of this very transaction
       return dot.replica == store_.writers.self() &&
@@ -222,7 +256,7 @@ class Reverting {
     if (!index.ok()) return index.error();
     const Type type = change.place.type();
     const bool removal_wins = store_.tree.removal_wins(store_.tree.node(*index));
-    const Value value = read_of(entries.to, type, removal_wins);
+    const Value value = is_list ? Value() : read_of(entries.to, type, removal_wins);
     if (!left.empty() && read_of(left, type, removal_wins) == value) return remove(*index, gone);
     if (here.size() == 1 && here.front().value == value) return {};
     if (type == Type::multi_register && entries.to.size() > 1) {
@@ -479,6 +513,7 @@ class Reverting {
   Store& store_;
   Expiries::Suspension as_held_{store_.expiries};
   const Changes* changes_ = nullptr;  // those at hand
+  std::vector<Path> own_places_;      // that the event wrote
   Names names_;
   std::vector<Renewed> renewed_;
   std::vector<std::pair<Path, std::string>> moves_;  // nodes of trees, with their new parents

@@ -23,9 +23,12 @@ void Cells::mark_dirty(NodeIndex index) {
 void Cells::mark_changed(NodeIndex index) {
   memos_.tell(index);
   expiries_.tell(index);
+  if (index != NodeTree::root && is_counter(tree_.parent_type(tree_.node(index)))) {
+    index = tree_.node(index).parent;
+  }
   const Node& n = tree_.node(index);
-  const bool is_of_counter = index != NodeTree::root && is_counter(tree_.parent_type(n));
-  changed_.add(is_of_counter ? n.parent : index);
+  const bool is_part = is_counter(n.type) && tree_.node(n.parent).has_float_parts;
+  changed_.add(is_part && is_float_part(n.type, n.key) ? n.parent : index);
 }
 
 void Cells::sweep() {
@@ -129,11 +132,19 @@ NodeIndex Cells::find_element_map(NodeIndex list, ElementId element) const {
 }
 
 NodeIndex Cells::list_of_element(NodeIndex map) const {
+  return content_of_element(map, Type::list);
+}
+
+NodeIndex Cells::register_of_element(NodeIndex map) const {
+  return content_of_element(map, Type::reg);
+}
+
+NodeIndex Cells::content_of_element(NodeIndex map, Type type) const {
   const Node& n = tree_.node(map);
   if (map == NodeTree::root || tree_.node(n.parent).type != Type::list) return no_node;
   if (!std::get<Entries>(n.cell).empty()) return no_node;
-  const NodeIndex list = tree_.find_child(map, Type::list, Value(""));
-  return list != no_node && tree_.node(list).live > 0 ? list : no_node;
+  const NodeIndex content = tree_.find_child(map, type, Value(""));
+  return content != no_node && tree_.node(content).live > 0 ? content : no_node;
 }
 
 bool Cells::element_lives(NodeIndex list, const Value& key) const {
@@ -158,6 +169,13 @@ void Cells::drop(NodeIndex index) {
   }
   tree_.doom(index);
   if (!has_content(tree_.node(index))) return;
+  if (undo_.is_open()) {
+    // The event's dependencies then tell which of the element's writes its remover has seen.
+    for_each_write(tree_, index, [&](LocalDot write, const Value&) {
+      if (write.replica != writers_.own()) writers_.note_changed(write.replica);
+    });
+  }
+  merges.note_dropped(index);
   Change change(*this, index);
   Node& n = tree_.node(index);
   if (auto* counters = std::get_if<CounterEntries>(&n.cell)) {

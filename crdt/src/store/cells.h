@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "store/changed_nodes.h"
 #include "store/expiries.h"
 #include "store/memos.h"
+#include "store/merge_notes.h"
 #include "store/subtree_removal.h"
 #include "store/undo_log.h"
 #include "store/writers.h"
@@ -27,7 +29,8 @@ class Cells {
  public:
   Cells(NodeTree& tree, Writers& writers, Memos& memos, ChangedNodes& changed, UndoLog& undo,
         Expiries& expiries)
-      : tree_(tree),
+      : merges(tree, writers),
+        tree_(tree),
         writers_(writers),
         memos_(memos),
         changed_(changed),
@@ -36,6 +39,7 @@ class Cells {
 
   // Of the whole document. Whoever changes a sequence adds what that comes to.
   StateHash hash;
+  MergeNotes merges;
 
   StateHash cell_hash(const Node& node) const;
   // A cell with all that it holds but touches, also what is not shown. Zero when that is nothing.
@@ -69,6 +73,13 @@ class Cells {
   // After merge_counter(): remembers the bounded counter if this is a negative account of one.
   void check_balance(NodeIndex index);
   std::set<Path> take_overdrawn() { return std::exchange(overdrawn_, {}); }
+  // Remembers the bounded counter if this is a register of one, which may be a request.
+  void check_request(NodeIndex index) {
+    const Node& node = tree_.node(index);
+    if (node.type == Type::reg && tree_.parent_type(node) == Type::bounded_counter)
+      strained.try_emplace(tree_.path_of(node.parent), false);
+  }
+  std::map<Path, bool> strained;  // take_strained_counters()
   void reset_counter(NodeIndex index, LocalDot up_to, std::int64_t total);
   // Within a change of the list or text.
   void remove_elements(NodeIndex index, ElementId id, std::uint64_t count);
@@ -79,6 +90,8 @@ class Cells {
   NodeIndex find_element_map(NodeIndex list, ElementId element) const;
   // The list that an element is whose map this is; no_node where it is none.
   NodeIndex list_of_element(NodeIndex map) const;
+  // The same for the register with the value that ListRef::set() has given to an element.
+  NodeIndex register_of_element(NodeIndex map) const;
   // True for a child of a list whose element is not there, or not any more.
   bool is_orphan(NodeIndex index) const {
     const Node& n = tree_.node(index);
@@ -153,6 +166,7 @@ class Cells {
  private:
   StateHash counter_hash(const Node& node, const CounterEntry& entry) const;
   StateHash entry_hash(const Node& node, const Entry& entry) const;
+  NodeIndex content_of_element(NodeIndex map, Type type) const;
   bool element_lives(NodeIndex list, const Value& key) const;
   template <class Visit>
   void for_each_awaiting(std::vector<NodeRef>& list, bool Node::*awaits, Visit visit);

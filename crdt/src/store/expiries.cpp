@@ -78,9 +78,9 @@ Path Expiries::mirrored_path(NodeIndex mirror) const {
 std::vector<NodeIndex> Expiries::named(const Path& path, NodeIndex top) const {
   for (std::size_t i = 0; i + 1 < path.depth(); ++i) top = below(top, path.steps()[i].key);
   std::vector<NodeIndex> nodes;
-  for (std::uint8_t type = 1; top != no_node && is_known_type(type); ++type) {
-    const NodeIndex node = tree_.find_child(top, static_cast<Type>(type), path.steps().back().key);
-    if (node != no_node && tree_.node(node).live > 0) nodes.push_back(node);
+  if (top == no_node) return nodes;
+  for (const NodeIndex node : tree_.find_name(top, path.steps().back().key)) {
+    if (tree_.node(node).live > 0) nodes.push_back(node);
   }
   return nodes;
 }

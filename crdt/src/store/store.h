@@ -21,6 +21,7 @@
 #include "store/undo_log.h"
 #include "store/write_index.h"
 #include "store/writers.h"
+#include "types/assignments.h"
 #include "writes/local_writes.h"
 
 namespace rejoin {
@@ -43,6 +44,7 @@ class Store {
   Expiries expiries{tree, writers, memos, changed};  // what is held, and not shown
   Cells cells{tree, writers, memos, changed, undo, expiries};  // what is there
   LocalWrites writes{*this};                                   // how this replica changes it
+  OverruledCache overruled;
 
   // While it is loaded: nodes below a list that did not have their element when they came.
   std::vector<NodeIndex> maybe_orphans;

@@ -228,9 +228,8 @@ Status BoundedCounterRef::check_asked_for(std::int64_t amount, std::uint32_t at)
                   "the number of rights requested must be positive, got " + std::to_string(amount));
 }
 
-Status BoundedCounterRef::check_rights(std::int64_t amount, std::uint32_t at) const {
+Error BoundedCounterView::refusal(std::int64_t amount) const {
   const std::int64_t here = rights_here();
-  if (here >= amount) return {};
   std::string message = "this replica holds only " + std::to_string(here) +
                         (here == 1 ? " right" : " rights") + " above the bound " +
                         std::to_string(bound()) + " but needs " + std::to_string(amount);
@@ -251,7 +250,7 @@ Status BoundedCounterRef::check_rights(std::int64_t amount, std::uint32_t at) co
     const bool is_awaited = holder.replica.is_kin_of(self()) && !owns(holder.replica);
     if (is_awaited && missing > 0) missing -= holder.rights;
   }
-  Error error = error_at(*store_, at, ErrorCode::out_of_range, std::move(message));
+  Error error = make_error(ErrorCode::out_of_range, std::move(message), path().to_string());
   if (missing > 0) return error;
   error.message +=
       "; the rights that this node held before it restarted return once its peers have confirmed "
@@ -265,7 +264,8 @@ Status BoundedCounterRef::check_rights(std::int64_t amount, std::uint32_t at) co
 Status BoundedCounterRef::gather(std::int64_t amount, std::uint32_t at) {
   const bool holds_enough = rights(store_->writers.self()) >= amount;
   if (holds_enough && debt() == 0) return {};
-  if (Status enough = check_rights(amount, at); !enough.ok() || holds_enough) return enough;
+  if (rights_here() < amount) return refusal(amount);
+  if (holds_enough) return {};
   for (const RightsHolder& former : inherited()) REJOIN_TRY(take_over(former, at));
   return {};
 }
@@ -341,6 +341,9 @@ Status BoundedCounterRef::decrement(std::int64_t amount) {
                     "this replica's share of its account would exceed 64 bits");
   }
   store_->writes.counter_add(own, -amount);
+  const std::int64_t left = rights_in(store_->tree.node(own));
+  if ((counter_totals(*store_, *i).rights - left) / 4 > left)
+    store_->cells.strained[store_->tree.path_of(*i)] = true;
   return {};
 }
 
@@ -408,12 +411,13 @@ Status BoundedCounterRef::withdraw() {
   return {};
 }
 
-Result<std::int64_t> BoundedCounterRef::answer(std::int64_t keep) {
+Result<std::int64_t> BoundedCounterRef::answer(std::int64_t keep, std::optional<ReplicaId> asker) {
   Result<std::uint32_t> i = writable();
   if (!i.ok()) return i.error();
   if (Status valid = check_amount(keep, *i); !valid.ok()) return valid.error();
   std::int64_t given = 0;
   for (const RightsRequest& request : requests()) {
+    if (asker && request.asker != *asker) continue;
     const std::int64_t amount = std::min(request.amount, rights_here() - keep);
     if (amount <= 0) break;
     if (Status done = transfer(amount, request.asker); !done.ok()) return done.error();
@@ -425,6 +429,10 @@ Result<std::int64_t> BoundedCounterRef::answer(std::int64_t keep) {
 
 std::set<Path> take_overdrawn_counters(Document& document) {
   return ViewAccess::store(document.root())->cells.take_overdrawn();
+}
+
+std::map<Path, bool> take_strained_counters(const Document& document) {
+  return std::exchange(ViewAccess::store(document.root())->cells.strained, {});
 }
 
 }  // namespace rejoin

@@ -1,5 +1,6 @@
 #include "rejoin/crdt/types/counter.h"
 
+#include "names/name.h"
 #include "rejoin/crdt/types/register.h"
 #include "store/store.h"
 #include "types/counter_sum.h"
@@ -9,6 +10,9 @@ namespace rejoin {
 std::int64_t CounterView::value() const {
   const NodeIndex i = index();
   if (i == no_node) return 0;
+  if (is_by_name() && (store_->tree.node(i).type != type_ || is_contested(store_->tree, i))) {
+    return Name(*store_, i).number().value_or(Number()).exact.parts().units;
+  }
   const std::int64_t sum = sum_of(std::get<CounterEntries>(store_->tree.node(i).cell));
   if (store_->tree.node(i).first_child == no_node) return sum;
   const NodeIndex base = store_->tree.find_child(i, Type::reg, Value(set_to));
@@ -18,7 +22,7 @@ std::int64_t CounterView::value() const {
 }
 
 Status CounterRef::add(std::int64_t amount) {
-  Result<std::uint32_t> i = writable();
+  Result<std::uint32_t> i = writable(WriteIntent::add);
   if (!i.ok()) return i.error();
   if (amount == 0 && exists()) return {};
   if (store_->writes.counter_would_overflow(*i, amount)) {
@@ -32,7 +36,7 @@ Status CounterRef::add(std::int64_t amount) {
 }
 
 Status CounterRef::set(std::int64_t value) {
-  Result<std::uint32_t> i = writable();
+  Result<std::uint32_t> i = writable(WriteIntent::assign);
   if (!i.ok()) return i.error();
   const NodeIndex base = store_->tree.find_or_create_child(*i, Type::reg, Value(set_to));
   if (Status status = store_->writes.check_writable(base); !status.ok()) return status;
@@ -42,9 +46,12 @@ Status CounterRef::set(std::int64_t value) {
 }
 
 Status CounterRef::reset() {
-  Result<std::uint32_t> i = writable();
-  if (!i.ok()) return i.error();
+  require_transaction();
   if (!exists()) return {};
+  Result<std::uint32_t> i = writable(WriteIntent::assign);
+  if (!i.ok()) return i.error();
+  store_->writes.honour_claim(*i);
+  if (store_->tree.node(*i).live == 0) return {};
   store_->writes.counter_reset(*i);
   const NodeIndex base = store_->tree.find_child(*i, Type::reg, Value(set_to));
   if (base != no_node && store_->tree.is_live(store_->tree.node(base)))

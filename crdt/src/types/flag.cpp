@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "store/store.h"
+#include "types/latest.h"
 
 namespace rejoin {
 
@@ -11,6 +12,7 @@ bool FlagView::get() const {
   if (i == no_node) return false;
   const Node& n = store_->tree.node(i);
   const Entries& entries = std::get<Entries>(n.cell);
+  if (n.type == Type::reg) return latest(*store_, entries)->value.as_bool();
   if (n.type == Type::enable_flag) return !entries.empty();
   return !entries.empty() && std::all_of(entries.begin(), entries.end(),
                                          [](const Entry& e) { return e.value.as_bool(); });
@@ -26,8 +28,9 @@ std::vector<Dot> FlagView::writes() const {
 }
 
 Status FlagRef::set(bool on) {
-  Result<std::uint32_t> i = writable();
+  Result<std::uint32_t> i = writable(WriteIntent::assign);
   if (!i.ok()) return i.error();
+  store_->writes.honour_claim(*i);
   const Node& n = store_->tree.node(*i);
   if (n.type == Type::disable_flag) {
     store_->writes.put(*i, Value(on));

@@ -1,56 +1,67 @@
 #include "rejoin/crdt/types/float_counter.h"
 
+#include <algorithm>
 #include <array>
 
+#include "expiry/timetable.h"
+#include "names/replacement.h"
 #include "types/counter_sum.h"
 #include "types/view_access.h"
 
 namespace rejoin {
 namespace {
 
-struct CounterPart {
-  std::string_view name;
-  std::int64_t FixedDecimal::Parts::*field;
-};
-// Every write includes the first part, so it identifies a float counter after any merge.
-constexpr std::array counter_parts = {CounterPart{"rejoin.units", &FixedDecimal::Parts::units},
-                                      CounterPart{"rejoin.nanos", &FixedDecimal::Parts::nanos},
-                                      CounterPart{"rejoin.attos", &FixedDecimal::Parts::attos}};
-
 // The fractions are not carried over, so they grow by up to 10^9 with each increment. At this size
 // an assignment normalizes them.
 constexpr std::int64_t part_max = std::int64_t{1} << 61;
 
-// CounterRef::add() skips an increment of 0, but it must survive a concurrent removal.
-Status touch_counter(const CounterRef& counter) {
-  Store& store = *ViewAccess::store(counter);
-  const NodeIndex index = ViewAccess::node(counter);
-  REJOIN_TRY(store.writes.check_writable(index));
-  store.writes.counter_add(index, 0);
-  return {};
+std::optional<Number> number_at(const MapView& map) {
+  const Store* store = ViewAccess::store(map);
+  const NodeIndex cell = store == nullptr ? no_node : ViewAccess::held_node(map);
+  if (cell == no_node || cell == NodeTree::root) return std::nullopt;
+  return Name(*store, cell).number();
 }
 
-// Undoes all of `write` if a part of it fails.
-template <class Write>
-Status write_all_parts(const MapRef& map, Write write) {
-  LocalWrites& writes = ViewAccess::store(map)->writes;
-  const std::size_t before = writes.savepoint();
-  Status written = write();
-  if (!written) writes.rollback_to(before);
-  return written;
+NodeIndex make_part(Store& store, NodeIndex map, std::size_t part) {
+  const NodeIndex found = float_part(store, map, part);
+  return found != no_node
+             ? found
+             : store.tree.find_or_create_child(map, Type::counter, float_part_names[part]);
+}
+
+// Whether the name certainly holds a float counter and nothing else.
+bool is_only_value(const Store& store, NodeIndex map) {
+  const Node& node = store.tree.node(map);
+  return !node.shares_name && !store.tree.node(node.parent).partial && is_float_map(store, map);
+}
+
+// Returns the map of the parts.
+Result<NodeIndex> claim_number(const MapRef& map, WriteIntent intent) {
+  Store& store = *ViewAccess::store(map);
+  const NodeIndex cell = ViewAccess::held_node(map);
+  REJOIN_REQUIRE(cell != no_node && store.writes.is_open(), stale_reference);
+  if (cell == NodeTree::root || store.tree.parent_type(store.tree.node(cell)) != Type::map) {
+    return make_error(ErrorCode::wrong_type, "a float counter must be an entry of a map",
+                      map.path().to_string());
+  }
+  REJOIN_TRY(make_way(store, cell));
+  NodeIndex deepest = make_part(store, cell, 0);
+  if (intent == WriteIntent::assign) {
+    deepest = store.tree.find_or_create_child(deepest, Type::reg, set_to);
+  }
+  REJOIN_TRY(store.writes.check_writable(deepest));
+  if (!ViewAccess::by_name(map)) return cell;
+  REJOIN_TRY(is_only_value(store, cell)
+                 ? claim_names(store, store.tree.node(cell).parent, WriteIntent::edit)
+                 : claim_names(store, cell, intent));
+  return cell;
 }
 
 }  // namespace
 
-bool FloatCounterView::exists() const {
-  return map_.contains(counter_parts.front().name, Type::counter);
-}
+bool FloatCounterView::exists() const { return number_at(map_).has_value(); }
 
-FixedDecimal FloatCounterView::exact() const {
-  FixedDecimal::Parts parts;
-  for (const auto& [name, field] : counter_parts) parts.*field = map_.counter(name).value();
-  return FixedDecimal(parts);
-}
+FixedDecimal FloatCounterView::exact() const { return number_at(map_).value_or(Number()).exact; }
 
 Error FloatCounterRef::out_of_range() const {
   return make_error(ErrorCode::out_of_range,
@@ -68,59 +79,55 @@ Status FloatCounterRef::set(double value) {
   return decimal ? set(*decimal) : out_of_range();
 }
 
+// It writes the first part, and each that this replica has a share of, so that the event holds the
+// writer's whole total.
 Status FloatCounterRef::add(const FixedDecimal& amount) {
-  const FixedDecimal sum = exact() + amount;
-  if (!amount.is_in_range() || !sum.is_in_range()) return out_of_range();
+  if (!amount.is_in_range()) return out_of_range();
+  REJOIN_TRY_ASSIGN(const NodeIndex map, claim_number(parts_, WriteIntent::add));
+  Store& store = *ViewAccess::store(parts_);
+  const FixedDecimal sum =
+      amount +
+      (is_only_value(store, map) ? NumberCells{.fractions = map}.total(store).exact : exact());
+  if (!sum.is_in_range()) return out_of_range();
   const FixedDecimal::Parts amounts = amount.parts();
-  const Status added = write_all_parts(parts_, [&]() -> Status {
-    for (const auto& [name, field] : counter_parts) {
-      const bool is_first = name == counter_parts.front().name;
-      if (amounts.*field == 0 && !is_first) continue;
-      CounterRef part = parts_.counter(name);
-      const std::int64_t before = part.value();
-      if (before > part_max || before < -part_max) return out_of_range();
-      if (amounts.*field == 0 && part.exists()) {
-        REJOIN_TRY(touch_counter(part));
-      } else {
-        REJOIN_TRY(part.add(amounts.*field));
-      }
+  std::array<NodeIndex, float_part_names.size()> written{no_node, no_node, no_node};
+  for (std::size_t part = 0; part < written.size(); ++part) {
+    const std::int64_t more = amounts.*float_part_fields[part];
+    const bool is_due = part == 0 || more != 0;
+    const NodeIndex counter = is_due ? make_part(store, map, part) : float_part(store, map, part);
+    if (counter == no_node) continue;
+    const auto& shares = std::get<CounterEntries>(store.tree.node(counter).cell);
+    const auto is_own = [&](const CounterEntry& share) {
+      return share.replica == store.writers.own() && share.live();
+    };
+    if (!is_due && std::ranges::none_of(shares, is_own)) continue;
+    const std::int64_t before = sum_of(shares);
+    if (before > part_max || before < -part_max ||
+        store.writes.counter_would_overflow(counter, more)) {
+      return set(sum);
     }
-    return {};
-  });
-  return !added && added.error().code == ErrorCode::out_of_range ? set(sum) : added;
+    written[part] = counter;
+  }
+  for (std::size_t part = 0; part < written.size(); ++part) {
+    if (written[part] == no_node) continue;
+    store.writes.counter_add(written[part], amounts.*float_part_fields[part]);
+  }
+  return {};
 }
 
 // All parts are assigned, so that the same writer wins in each.
 Status FloatCounterRef::set(const FixedDecimal& value) {
   if (!value.is_in_range()) return out_of_range();
+  REJOIN_TRY_ASSIGN(const NodeIndex map, claim_number(parts_, WriteIntent::assign));
+  Store& store = *ViewAccess::store(parts_);
   const FixedDecimal::Parts values = value.parts();
-  return write_all_parts(parts_, [&]() -> Status {
-    for (const auto& [name, field] : counter_parts) {
-      REJOIN_TRY(parts_.counter(name).set(values.*field));
-    }
-    return {};
-  });
-}
-
-bool is_float_counter(const MapView& map) {
-  const NodeIndex index = ViewAccess::node(map);
-  if (index == no_node || index == NodeTree::root) return false;
-  const NodeTree& tree = ViewAccess::store(map)->tree;
-  // A part has at most two live cells. This avoids lookups in large maps, which may be on disk.
-  if (tree.node(index).live > 2 * counter_parts.size() + 1) return false;
-  std::uint32_t live = 0;
-  for (const CounterPart& part : counter_parts) {
-    const NodeIndex counter = tree.find_child(index, Type::counter, Value(part.name));
-    if (counter != no_node) live += tree.node(counter).live;
-    if (live == 0) return false;
+  for (std::size_t part = 0; part < float_part_names.size(); ++part) {
+    const NodeIndex counter = make_part(store, map, part);
+    store.writes.counter_reset(counter);
+    store.writes.put(store.tree.find_or_create_child(counter, Type::reg, set_to),
+                     Value(values.*float_part_fields[part]));
   }
-  return live + (tree.is_live(tree.node(index)) ? 1 : 0) == tree.node(index).live;
-}
-
-std::int64_t increments_of(const CounterView& counter) {
-  const NodeIndex index = ViewAccess::node(counter);
-  if (index == no_node) return 0;
-  return sum_of(std::get<CounterEntries>(ViewAccess::store(counter)->tree.node(index).cell));
+  return {};
 }
 
 }  // namespace rejoin

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "expiry/timetable.h"
+#include "names/name.h"
 #include "nodes/node_paths.h"
 #include "rejoin/crdt/types/set.h"
 #include "rejoin/crdt/types/sorted_set.h"
@@ -173,9 +174,14 @@ Result<bool> remove_part(MapRef map, std::string_view name, Type type, std::stri
   if (parent != no_node && step_bytes(store) != SIZE_MAX) {
     const Expiries::Suspension as_held(store.expiries);
     const NodeIndex child = store.tree.find_child(parent, type, Value(name));
-    if (child != no_node) return PartRemover(store, position).remove(child);
+    if (child != no_node) {
+      Result<bool> is_gone = PartRemover(store, position).remove(child);
+      if (!is_gone || !*is_gone) return is_gone;
+      const Name rest(store, child);
+      if (std::ranges::count(rest.held(), child) == std::ssize(rest.held())) return true;
+    }
   }
-  REJOIN_TRY(map.remove(name, type));
+  REJOIN_TRY(map.remove(name));
   return true;
 }
 

@@ -24,4 +24,9 @@ inline const Entry* latest(const Store& store, const Entries& entries) {
   return best == entries.end() ? nullptr : &*best;
 }
 
+// The register must have a value.
+inline const Value& register_value(const Store& store, NodeIndex cell) {
+  return latest(store, std::get<Entries>(store.tree.node(cell).cell))->value;
+}
+
 }  // namespace rejoin

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "names/name.h"
 #include "rejoin/crdt/limits.h"
 #include "store/store.h"
 #include "types/check.h"
@@ -51,8 +52,13 @@ std::vector<Sibling> RegisterView::siblings() const {
   std::vector<Sibling> out;
   const NodeIndex i = index();
   if (i == no_node) return out;
-  for (const Entry& e : std::get<Entries>(store_->tree.node(i).cell)) {
+  const auto add = [&](const Entry& e) {
     out.push_back({e.value, store_->writers.to_dot(e.dot()), e.time});
+  };
+  if (is_by_name() && !is_register(store_->tree.node(i).type)) {
+    std::ranges::for_each(Name(*store_, i).number_cells().assignments(*store_), add);
+  } else {
+    std::ranges::for_each(std::get<Entries>(store_->tree.node(i).cell), add);
   }
   std::sort(out.begin(), out.end(),
             [](const Sibling& a, const Sibling& b) { return a.dot < b.dot; });
@@ -63,6 +69,7 @@ std::optional<Value> RegisterView::get() const {
   const NodeIndex i = index();
   if (i == no_node) return std::nullopt;
   const Node& n = store_->tree.node(i);
+  if (is_by_name() && n.type != type_) return Name(*store_, i).number_cells().total(*store_).value();
   const Entries& entries = std::get<Entries>(n.cell);
   if (entries.empty()) return std::nullopt;
   const auto best = std::max_element(
@@ -77,7 +84,7 @@ std::optional<Value> RegisterView::get() const {
 }
 
 Status RegisterRef::set(const Value& value) {
-  Result<std::uint32_t> i = writable();
+  Result<std::uint32_t> i = writable(WriteIntent::assign);
   if (!i.ok()) return i.error();
   Status valid = check_value(value, limits::value_bytes_max, *store_, *i);
   if (!valid.ok()) return valid;
@@ -93,8 +100,11 @@ Status RegisterRef::set(const Value& value) {
 }
 
 Status RegisterRef::clear() {
-  Result<std::uint32_t> i = writable();
+  require_transaction();
+  if (is_by_name() && !exists()) return {};
+  Result<std::uint32_t> i = writable(WriteIntent::assign);
   if (!i.ok()) return i.error();
+  store_->writes.honour_claim(*i);
   if (!std::get<Entries>(store_->tree.node(*i).cell).empty()) store_->writes.remove_entries(*i);
   return {};
 }

@@ -1,4 +1,5 @@
 #include "expiry/timetable.h"
+#include "names/replacement.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/types/cell.h"
@@ -8,11 +9,33 @@
 
 namespace rejoin {
 
+namespace {
+
+NodeIndex cell_of_shared_name(const Store& store, NodeIndex index, Type type) {
+  const Node& node = store.tree.node(index);
+  // A map with children wins, so the other types need not be loaded.
+  const bool wins = node.type == Type::map && node.live > 1 && !may_have_float_parts(node);
+  if (index == NodeTree::root || store.tree.parent_type(node) != Type::map) return index;
+  if (wins && type == Type::map) return index;
+  const NodeIndex cell = Name(store, index).cell_as(type);
+  return cell == no_node && node.type == type && node.live == 0 ? index : cell;
+}
+
+NodeIndex viewed_cell(const Store& store, NodeRef ref, Type type) {
+  const NodeIndex index = store.tree.resolve(ref);
+  if (index == no_node || store.expiries.has_expired(index)) return no_node;
+  const Node& node = store.tree.node(index);
+  const bool is_plain = type == Type{} || (node.type == type && store.tree.is_whole_name(node));
+  return is_plain ? index : cell_of_shared_name(store, index, type);
+}
+
+}  // namespace
+
 std::uint32_t View::index() const {
-  if (store_ == nullptr) return no_node;
-  store_->writes.settle();
-  const NodeIndex i = store_->tree.resolve(node_);
-  return store_->expiries.has_expired(i) ? no_node : i;
+  Store* const store = store_;
+  if (store == nullptr) return no_node;
+  store->writes.settle();
+  return viewed_cell(*store, node_, type_);
 }
 
 bool View::exists() const {
@@ -35,10 +58,10 @@ void View::require_transaction() const {
   REJOIN_REQUIRE(store->writes.is_open(), stale_reference);
 }
 
-Result<std::uint32_t> View::writable() const {
+Result<std::uint32_t> View::writable(WriteIntent intent) const {
   require_transaction();
   store_->writes.settle();
-  return writable_sequence();
+  return writable_sequence(intent);
 }
 
 Status View::create_container() {
@@ -49,19 +72,30 @@ Status View::create_container() {
 }
 
 std::size_t View::sequence_size() const {
-  const NodeIndex i = store_ == nullptr ? no_node : store_->tree.resolve(node_);
-  return i == no_node || store_->expiries.has_expired(i) ? 0 : store_->writes.sequence_size(i);
+  const Store* const store = store_;
+  if (store == nullptr) return 0;
+  const NodeIndex i = viewed_cell(*store, node_, store->writes.edits_wait_at(node_) ? Type{} : type_);
+  return i == no_node ? 0 : store->writes.sequence_size(i);
 }
 
-Result<std::uint32_t> View::writable_sequence() const {
+Result<std::uint32_t> View::writable_sequence(WriteIntent intent) const {
   require_transaction();
-  if (store_->writes.edits_wait_at(node_)) return node_.index;
-  const NodeIndex i = store_->tree.resolve(node_);
+  Store& store = *store_;
+  if (store.writes.edits_wait_at(node_)) return node_.index;
+  const NodeIndex i = store.tree.resolve(node_);
   REJOIN_REQUIRE(i != no_node, stale_reference);
-  if (Status made = make_way(*store_, i); !made.ok()) return std::move(made).error();
-  Status status = store_->writes.check_writable(i);
-  if (!status.ok()) return std::move(status).error();
+  REJOIN_TRY(make_way(store, i));
+  REJOIN_TRY(store.writes.check_writable(i));
+  if ((store.tree.had_shared_names() || store.has_evicted()) && is_by_name()) {
+    REJOIN_TRY(claim_names(store, i, intent));
+  }
   return i;
+}
+
+Status ViewAccess::begin_writing(const View& view, WriteIntent intent) {
+  REJOIN_TRY_ASSIGN(const NodeIndex index, (view.*&ViewAccess::writable)(intent));
+  store(view)->writes.honour_claim(index);
+  return {};
 }
 
 Status check_value(const Value& value, std::size_t bytes_max, const Store& store, NodeIndex at) {

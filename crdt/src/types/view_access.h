@@ -17,6 +17,9 @@ struct ViewAccess : View {
     store(view)->writes.settle();
     return store(view)->tree.resolve(view.*&ViewAccess::node_);
   }
+  static bool by_name(const View& view) { return (view.*&ViewAccess::is_by_name)(); }
+  // Prepares a write as a reference does, and at once removes what that write displaces.
+  static Status begin_writing(const View& view, WriteIntent intent = WriteIntent::edit);
 };
 
 }  // namespace rejoin

@@ -1,5 +1,7 @@
 #include "rejoin/crdt/codec.h"
 
+#include <boost/endian/conversion.hpp>
+
 namespace rejoin {
 
 void Writer::fixed64(std::uint64_t v) {
@@ -28,11 +30,7 @@ std::uint64_t Reader::long_varint() {
 std::uint64_t Reader::fixed64() {
   const std::string_view bytes = raw(8);
   if (!ok_) return 0;
-  std::uint64_t v = 0;
-  for (std::size_t i = 0; i < 8; ++i) {
-    v |= static_cast<std::uint64_t>(static_cast<std::uint8_t>(bytes[i])) << (8 * i);
-  }
-  return v;
+  return boost::endian::load_little_u64(reinterpret_cast<const unsigned char*>(bytes.data()));
 }
 
 }  // namespace rejoin

@@ -5,6 +5,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "nodes/hash_input.h"
 #include "rejoin/crdt/hex.h"
 
 namespace rejoin {
@@ -12,6 +13,10 @@ namespace rejoin {
 StateHash hash_bytes(std::string_view bytes, std::uint64_t seed) {
   const XXH128_hash_t hash = XXH3_128bits_withSeed(bytes.data(), bytes.size(), seed);
   return StateHash{hash.low64, hash.high64};
+}
+
+std::uint64_t table_hash(std::string_view bytes, std::uint64_t seed) {
+  return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
 }
 
 std::string StateHash::to_string() const {

@@ -8,6 +8,7 @@
 
 #include "cells/effect.h"
 #include "cells/element_key.h"
+#include "cells/key_limit.h"
 #include "cells/mark_codec.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/codec.h"
@@ -214,11 +215,10 @@ Result<Step> parse_step(std::string_view text, Type above, Type untyped) {
   if (above == Type::text && !(step.key.is_bytes() && decode_mark_key(step.key.as_bytes()))) {
     return wrong("the elements of a text are its marks, named as bytes:<hex>");
   }
-  if (step.key.contents().size() > limits::key_bytes_max) {
-    return make_error(
-        ErrorCode::limit_exceeded,
-        "a name in a path is longer than " + std::to_string(limits::key_bytes_max) + " bytes",
-        std::string(text.substr(0, 64)) + "...");
+  if (const std::size_t limit = key_bytes_max_below(above); step.key.contents().size() > limit) {
+    return make_error(ErrorCode::limit_exceeded,
+                      "a name in a path is longer than " + std::to_string(limit) + " bytes",
+                      std::string(text.substr(0, 64)) + "...");
   }
   return step;
 }
@@ -260,6 +260,25 @@ Path Path::parent() const {
 bool Path::starts_with(const Path& prefix) const {
   return prefix.steps_.size() <= steps_.size() &&
          std::equal(prefix.steps_.begin(), prefix.steps_.end(), steps_.begin());
+}
+
+bool is_name(const Path& path) {
+  return path.depth() == 1 || (path.depth() > 1 && path.steps().end()[-2].type == Type::map);
+}
+
+Path as_name(const Path& path) {
+  return is_name(path) ? path.parent().child(Type::map, path.steps().back().key) : path;
+}
+
+std::vector<Path> with_every_type(const Path& path) {
+  if (!is_name(path)) return {path};
+  const Path parent = path.parent();
+  std::vector<Path> paths;
+  for (std::uint8_t number = 1; is_known_type(number); ++number) {
+    const Type type{number};
+    if (type != Type::element) paths.push_back(parent.child(type, path.steps().back().key));
+  }
+  return paths;
 }
 
 bool are_near(std::span<const Path> places, std::span<const Step> steps) {

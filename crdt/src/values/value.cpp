@@ -169,7 +169,7 @@ std::strong_ordering operator<=>(const Value& a, const Value& b) {
   assertion_failed("known kind", __FILE__, __LINE__);
 }
 
-void Value::encode(Writer& out) const {
+[[gnu::flatten]] void Value::encode(Writer& out) const {
   out.u8(static_cast<std::uint8_t>(kind_));
   switch (kind_) {
     case Kind::null:

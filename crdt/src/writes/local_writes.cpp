@@ -5,7 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "cells/key_limit.h"
 #include "document/subtree_remover.h"
+#include "names/replacement.h"
 #include "nodes/node_paths.h"
 #include "rejoin/crdt/limits.h"
 #include "store/store.h"
@@ -70,11 +72,11 @@ Status LocalWrites::check_writable(NodeIndex index) const {
   }
   for (NodeIndex i = index; i != NodeTree::root; i = tree_.node(i).parent) {
     const Value& key = tree_.node(i).key;
-    if (key.contents().size() > limits::key_bytes_max) {
+    const std::size_t limit = key_bytes_max_below(tree_.parent_type(tree_.node(i)));
+    if (key.contents().size() > limit) {
       return make_error(ErrorCode::limit_exceeded,
-                        "a name or element may have at most " +
-                            std::to_string(limits::key_bytes_max) + " bytes, got " +
-                            std::to_string(key.contents().size()),
+                        "a name or element may have at most " + std::to_string(limit) +
+                            " bytes, got " + std::to_string(key.contents().size()),
                         tree_.path_of(tree_.node(i).parent).to_string());
     }
     if (tree_.node(i).live > 0) break;
@@ -125,7 +127,14 @@ void LocalWrites::encode_origins(ElementId left, ElementId right, Writer& out) {
   }
 }
 
+void LocalWrites::displace_for(NodeIndex written) {
+  const NodeIndex claimant = std::exchange(claimant_, no_node);
+  while (written != no_node && written != claimant) written = tree_.node(written).parent;
+  if (written == claimant) displace_others(store_, claimant, claim_intent_);
+}
+
 Sequence LocalWrites::begin_write(EffectKind kind, NodeIndex index, Sequence dots) {
+  honour_claim(index);
   settle();
   close_sequence_effect();
   KnownWriter& writer = writers_[writers_.own()];
@@ -272,6 +281,7 @@ Clock LocalWrites::removal_clock(NodeIndex index, bool keep_self) {
 }
 
 void LocalWrites::remove_subtree(NodeIndex index, bool keep_self) {
+  honour_claim(index);
   if (store_.has_evicted()) {
     store_.pager->load_for_removal(index, std::vector(writers_.size(), limits::sequence_max));
   }

@@ -66,6 +66,16 @@ class LocalWrites {
   Status check_room(NodeIndex index, std::span<const Value> values) const;
   Status check_depth(std::size_t depth, NodeIndex at) const;
 
+  // ---- Replacing other types (names/replacement.h) ----
+  void claim(NodeIndex cell, WriteIntent intent) {
+    claimant_ = cell;
+    claim_intent_ = intent;
+  }
+  // Each write calls it first.
+  void honour_claim(NodeIndex written) {
+    if (claimant_ != no_node) displace_for(written);
+  }
+
   // ---- Each one write; arguments are checked by the callers (types/*.cpp) ----
   void put(NodeIndex index, const Value& value);
   void remove_entries(NodeIndex index, const std::optional<Dot>& only = std::nullopt);
@@ -104,6 +114,7 @@ class LocalWrites {
   bool edits_wait_at(NodeRef ref) const { return waiting_at_ == ref && ref.index != no_node; }
 
  private:
+  void displace_for(NodeIndex written);
   Clock removal_clock(NodeIndex index, bool keep_self);
   void write_removal(NodeIndex index, bool keep_self, Clock clock);
   static std::size_t encoded_bytes_max(std::span<const Value> values);
@@ -156,6 +167,8 @@ class LocalWrites {
   NodeRef waiting_at_;                // the sequence of which edits wait
   std::size_t waiting_size_ = 0;      // its length with them
   std::size_t waiting_bytes_ = 0;     // an upper bound for the encoding of a list's waiting values
+  NodeIndex claimant_ = no_node;
+  WriteIntent claim_intent_ = WriteIntent::edit;
 };
 
 }  // namespace rejoin

@@ -109,6 +109,7 @@ void LocalWrites::let_wait(NodeIndex index, Edit edit) {
 }
 
 void LocalWrites::list_insert(NodeIndex index, std::size_t at, std::span<const Value> values) {
+  honour_claim(index);
   load_for_edit(index, at, 0);
   let_wait<std::vector<Value>>(
       index, [&](auto& edits) { return edits.insert(at, values.size(), values); });
@@ -117,6 +118,7 @@ void LocalWrites::list_insert(NodeIndex index, std::size_t at, std::span<const V
 }
 
 bool LocalWrites::list_move(NodeIndex index, std::size_t from, std::size_t to) {
+  honour_claim(index);
   settle();
   ListSequence& list = sequence_of<std::vector<Value>>(tree_.node(index));
   ListSequence::Holder holder;
@@ -147,6 +149,7 @@ bool LocalWrites::list_move(NodeIndex index, std::size_t from, std::size_t to) {
 }
 
 NodeIndex LocalWrites::list_insert_place(NodeIndex index, std::size_t at) {
+  honour_claim(index);
   const Dot element = next_dot();
   const Value none;
   list_insert(index, at, {&none, 1});
@@ -164,6 +167,7 @@ NodeIndex LocalWrites::list_in_element(NodeIndex map) {
 
 void LocalWrites::text_insert(NodeIndex index, std::size_t at, std::string_view text,
                               std::size_t count) {
+  honour_claim(index);
   if (is_marked(index) && event_->texts.removed() > 0) settle();
   load_for_edit(index, at, 0);
   let_wait<std::string>(index, [&](auto& edits) { return edits.insert(at, count, text); });
@@ -180,6 +184,7 @@ bool LocalWrites::type_on(NodeRef text, std::size_t at, char ascii) {
 }
 
 void LocalWrites::sequence_remove(NodeIndex index, std::size_t at, std::size_t count) {
+  honour_claim(index);
   if (is_marked(index) && event_->texts.inserted() > 0) settle();
   load_for_edit(index, at, count);
   const auto remove = [&](auto& edits) { return edits.remove(at, count); };

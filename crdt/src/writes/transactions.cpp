@@ -15,6 +15,7 @@ void LocalWrites::begin(TransactionOptions options) {
   memos_.begin_transaction();
   event_->clear();
   removes_expiries_at_once = false;
+  claimant_ = no_node;
   event_->options = std::move(options);
   event_->first = writers_[writers_.own()].clock + 1;
   (void)savepoint();
@@ -43,6 +44,7 @@ void LocalWrites::rollback_to(std::size_t savepoint) {
   REJOIN_REQUIRE(savepoint < t.savepoints.size(),
                  "rollback_to() requires a savepoint of this transaction that was not rolled back");
   waiting_at_ = {};
+  claimant_ = no_node;
   t.texts.clear();
   t.values.clear();
   t.open.clear();
@@ -105,6 +107,29 @@ void LocalWrites::free_large() {
   undo_.free_large(OpenEvent::bytes_kept_max);
 }
 
+namespace {
+
+[[gnu::flatten]] void encode_header(const Event& event,
+                                    std::span<const std::pair<std::uint32_t, Sequence>> dependencies,
+                                    std::span<const ReplicaId> replicas, Writer& out) {
+  out.u8(event_format);
+  out.replica(event.writer());
+  out.varint(event.first());
+  out.varint(event.last() - event.first() + 1);
+  out.varint(event.time().value);
+  out.bytes(event.author());
+  out.bytes(event.note());
+  out.varint(replicas.size());
+  for (const ReplicaId& id : replicas) out.replica(id);
+  out.varint(dependencies.size());
+  for (const auto& [index, sequence] : dependencies) {
+    out.varint(index);
+    out.varint(sequence);
+  }
+}
+
+}  // namespace
+
 EventPtr LocalWrites::commit() {
   settle();
   close_sequence_effect();
@@ -137,20 +162,7 @@ EventPtr LocalWrites::commit() {
   bytes.reserve(64 + event->author_.size() + event->note_.size() + 16 * event->replicas_.size() +
                 12 * dependencies.size() + t->effects.size());
   Writer out(bytes);
-  out.u8(event_format);
-  out.replica(event->writer_);
-  out.varint(event->first_);
-  out.varint(event->last_ - event->first_ + 1);
-  out.varint(event->time_.value);
-  out.bytes(event->author_);
-  out.bytes(event->note_);
-  out.varint(event->replicas_.size());
-  for (const ReplicaId& id : event->replicas_) out.replica(id);
-  out.varint(dependencies.size());
-  for (const auto& [index, sequence] : dependencies) {
-    out.varint(index);
-    out.varint(sequence);
-  }
+  encode_header(*event, dependencies, event->replicas_, out);
   event->effects_at_ = bytes.size();
   out.varint(t->writes);
   out.raw(t->effects);

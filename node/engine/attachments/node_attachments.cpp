@@ -205,9 +205,10 @@ Result<std::set<attachments::Reference>> NodeAttachments::former_references(
   const Result<SpaceHistory> history = space.open_history();
   if (!history) return references;
   const auto note = [&](const attachments::Reference& found) { references.insert(found); };
-  const Status read = history->for_each_event({&path, 1}, [&](const EventPtr& event) {
-    for (const Written& write : writes_near(*event, path)) {
-      if (write.path.starts_with(path)) attachments::find_written_references(write, note);
+  const std::vector<Path> places = with_every_type(path);
+  const Status read = history->for_each_event(places, [&](const EventPtr& event) {
+    for (const Written& write : writes_near(*event, places)) {
+      if (write.path.depth() >= path.depth()) attachments::find_written_references(write, note);
     }
     return true;
   });

@@ -53,7 +53,7 @@ Watches::WatcherPtr Watches::add(const std::string& space, NamedPath path, OnCha
         }
       },
       watched.group);
-  watched.places[watcher->path.path()].insert(watcher);
+  watched.places[as_name(watcher->path.path())].insert(watcher);
   return watcher;
 }
 
@@ -62,7 +62,7 @@ void Watches::remove(const WatcherPtr& watcher) {
   std::unique_lock lock(mutex_);
   if (const auto space = spaces_.find(watcher->space); space != spaces_.end()) {
     auto& places = space->second.places;
-    const auto place = places.find(watcher->path.path());
+    const auto place = places.find(as_name(watcher->path.path()));
     place->second.erase(watcher);
     if (place->second.empty()) places.erase(place);
     if (places.empty()) space->second.pin.reset();
@@ -115,10 +115,8 @@ void Watches::changed(const std::string& space, const std::vector<Path>& paths) 
       notify(place->second);
     }
     for (Path above = path; !above.is_root();) {
-      // A path without a type is listed as a map.
-      const Path parent = above.parent();
-      if (above.type() != Type::map) notify_at(parent.child(Type::map, above.steps().back().key));
-      notify_at(above = parent);
+      if (above.type() != Type::map) notify_at(as_name(above));
+      notify_at(above = above.parent());
     }
   }
   std::ranges::sort(woken, {}, &Watcher::number);

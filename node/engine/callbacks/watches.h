@@ -39,7 +39,7 @@ class Watches {
  private:
   struct WatchedSpace {
     CallbackThreads::GroupPtr group = CallbackThreads::make_group();
-    std::map<Path, std::set<WatcherPtr>> places;  // by NamedPath::path()
+    std::map<Path, std::set<WatcherPtr>> places;  // by as_name()
     SpacePin pin;
   };
 

@@ -51,6 +51,7 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
       {"http", now.http == wanted.http},
       {"encryption", now.encryption.has_key() == wanted.encryption.has_key()},
       {"wss", now.wss == wanted.wss},
+      {"exclusive", now.exclusive == wanted.exclusive},
       {"redis", now.redis == wanted.redis},
       {"metrics", now.metrics_listen == wanted.metrics_listen},
       {"log_format", now.log_format == wanted.log_format}};

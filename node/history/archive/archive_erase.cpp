@@ -4,6 +4,7 @@
 // that wrote there. Links and all else stay. An erasure is remembered for good: events that were
 // missing here may come at any time.
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <utility>
 
@@ -131,8 +132,12 @@ Result<EventPtr> without_erased(const ArchivedSpace& space, const EventPtr& even
     }
   }
   const auto is_erased = [&](const Path& place) {
-    const auto [first, last] = space.erased_places.equal_range(HiddenPlace::of(place));
-    return std::any_of(first, last, [&](const auto& entry) { return covers(*entry.second); });
+    // The requests of releases up to 0.3.0 name one type.
+    return std::ranges::any_of(
+        std::array{HiddenPlace::of_name(place), HiddenPlace::of(place)}, [&](const HiddenPlace& one) {
+          const auto [first, last] = space.erased_places.equal_range(one);
+          return std::any_of(first, last, [&](const auto& entry) { return covers(*entry.second); });
+        });
   };
   std::set<HiddenPlace> gone;
   for (const Path& path : paths) {

@@ -1,8 +1,11 @@
 #include <algorithm>
+#include <iterator>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/fixed_decimal.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/types/register.h"
 #include "rejoin/node/branches.h"
@@ -129,9 +132,100 @@ void give_outcomes(const std::vector<Rival*>& heads, Loses loses) {
   for (Rival* head : heads) head->outcome = !any ? merged : loses(head) ? lost : won;
 }
 
+// Returns false unless several writers have replaced the array.
+bool judge_arrays(Conflict& conflict, const std::vector<Rival*>& heads) {
+  std::vector<const Rival*> arrays;
+  std::ranges::copy_if(heads, std::back_inserter(arrays),
+                       [](const Rival* one) { return one->write.replaces_array; });
+  if (arrays.size() < 2) return false;
+  const Rival* best = std::ranges::max(
+      arrays, [](const Rival* a, const Rival* b) { return reads_below(Rule::later, *a, *b); });
+  conflict.rule = Rule::later;
+  give_outcomes(heads, [&](const Rival* one) {
+    return one->write.replaces_array && one != best &&
+           (one->array.empty() || one->array != best->array);
+  });
+  return true;
+}
+
+// ---- Types ----
+
+bool assigns_number(const Written& write) {
+  if (write.kind != Written::Kind::put || write.path.type() != Type::reg) return false;
+  const Value& value = write.values.front();
+  return value.is_integer() || value.is_real() || FixedDecimal::parse(value.contents());
+}
+
+// As in the kernel, empty values come last. All numbers have one rank, because they merge.
+std::pair<bool, Type> rank_at(const Written& write, std::size_t depth) {
+  const Type type = write.path.steps()[depth - 1].type;
+  if (write.path.depth() > depth || write.kind != Written::Kind::put) return {false, type};
+  const Value& value = write.values.front();
+  if (type != Type::reg) {
+    const bool is_created = value.is_null() && type != Type::enable_flag && !write.replaces_array;
+    return {is_created, type};
+  }
+  return {value.is_null() || value == Value(false) || value == Value(0) || value == Value(""), type};
+}
+
+void judge_types(Conflict& conflict) {
+  const std::size_t depth = conflict.path.depth();
+  const auto rank = [&](const Rival* one) { return rank_at(one->write, depth); };
+  const auto is_number = [&](const Rival* one) {
+    const Type type = rank(one).second;
+    return type == Type::counter || (type == Type::reg && assigns_number(one->write));
+  };
+  const std::vector<Rival*> heads = heads_of(conflict.rivals);
+  for (Rival& rival : conflict.rivals) rival.outcome = Conflict::Outcome::replaced;
+  const Rival* best = std::ranges::min(heads, {}, rank);
+  conflict.path = conflict.path.parent().child(rank(best).second, conflict.path.steps().back().key);
+  give_outcomes(heads, [&](const Rival* one) {
+    return rank(one).second != rank(best).second && !(is_number(one) && is_number(best));
+  });
+}
+
+// The writes that give each name a value, if they do so with several types.
+RivalsByPath contested_names(const RivalsByPath& writes, const Path& place) {
+  std::map<Path, std::set<Type>> types;
+  RivalsByPath names;
+  for (const bool collects : {false, true}) {
+    for (const auto& [path, rivals] : writes) {
+      for (Path at = path; !at.is_root() && at.depth() >= place.depth(); at = at.parent()) {
+        if (!is_name(at)) continue;
+        std::set<Type>& known = types[as_name(at)];
+        known.insert(at.type());
+        if (!collects || known.size() < 2) continue;
+        std::ranges::copy_if(rivals, std::back_inserter(names[as_name(at)]), [](const Rival& one) {
+          using enum Written::Kind;
+          return one.write.kind == put || one.write.kind == add || one.write.kind == insert;
+        });
+      }
+    }
+  }
+  return names;
+}
+
+// A number that was assigned to a register competes with those assigned to its counter.
+void unite_assigned_numbers(RivalsByPath& writes) {
+  for (auto& [path, rivals] : writes) {
+    if (path.type() != Type::reg || !is_name(path)) continue;
+    const Path counter = path.parent().child(Type::counter, path.steps().back().key);
+    const auto assigned = writes.find(counter.child(Type::reg, "set"));
+    if (assigned == writes.end()) continue;
+    const auto others = std::ranges::stable_partition(
+        rivals, [](const Rival& one) { return !assigns_number(one.write); });
+    std::ranges::move(others, std::back_inserter(assigned->second));
+    rivals.erase(others.begin(), others.end());
+  }
+}
+
+// ---- One cell ----
+
 void judge(Conflict& conflict) {
+  if (conflict.rule == Rule::type) return judge_types(conflict);
   const Rule rule = conflict.rule;
   const std::vector<Rival*> heads = heads_of(conflict.rivals);
+  if (judge_arrays(conflict, heads)) return;
   if (rule != Rule::sum && rule != Rule::sequence) {
     for (Rival& rival : conflict.rivals) rival.outcome = Conflict::Outcome::replaced;
   }
@@ -178,7 +272,7 @@ void judge(Conflict& conflict) {
 std::string_view name_of(Conflict::Rule rule) {
   constexpr std::string_view names[] = {
       "later",          "greatest",        "least", "all_values", "add_wins", "remove_wins",
-      "write_survives", "element_removed", "sum",   "sequence",   "tree"};
+      "write_survives", "element_removed", "sum",   "sequence",   "tree",     "type"};
   return names[static_cast<std::size_t>(rule)];
 }
 
@@ -190,32 +284,53 @@ std::string_view name_of(Conflict::Outcome outcome) {
 std::vector<Conflict> conflicts_in(const SeenEvents& fork, const Path& place) {
   RivalsByPath writes;
   RivalsByPath removals;
+  const std::vector<Path> places = with_every_type(place);
   for (const SeenEvent* one : fork) {
-    for (const Written& write : writes_near(*one->event, place)) {
+    std::map<Path, std::vector<Value>> inserted;
+    for (const Written& write : as_values(writes_near(*one->event, places))) {
       if (is_bookkeeping(write)) continue;
       const bool removes_below = write.kind == Written::Kind::remove_below;
       if (removes_below || write.kind == Written::Kind::erase) {
         removals[write.path].push_back({one, write});
       }
-      if (!removes_below && write.path.starts_with(place)) {
-        writes[cell_of(write.path)].push_back({one, write});
+      if (removes_below || write.path.depth() < place.depth()) continue;
+      Rival& rival = writes[cell_of(write.path)].emplace_back(Rival{one, write});
+      if (write.kind == Written::Kind::insert) inserted[write.path] = write.values;
+      // A null may stand for a nested array.
+      if (write.replaces_array && std::ranges::count(inserted[write.path], Value()) == 0) {
+        rival.array = inserted[write.path];
       }
     }
   }
   std::vector<Conflict> conflicts;
-  for (auto& [path, rivals] : writes) {
-    add_removals(removals, path, rivals);
+  const auto add_conflicts = [&](const Path& path, Rule rule, std::vector<Rival>& rivals) {
     SeenEvents events;
     for (const Rival& rival : rivals) events.push_back(rival.by);
     for (const Fork& part : forks_in(events)) {
-      Conflict conflict{path, rule_of(path), {}};
+      Conflict conflict{path, rule, {}};
       for (std::size_t i = part.begin; i < part.end; ++i) {
         conflict.rivals.push_back(std::move(rivals[i]));
       }
       judge(conflict);
-      conflicts.push_back(std::move(conflict));
+      const bool has_loser =
+          std::ranges::count(conflict.rivals, Conflict::Outcome::lost, &Rival::outcome) > 0;
+      // Assignments to a counter also reset it, but they are a conflict of their own.
+      const bool only_resets = std::ranges::all_of(conflict.rivals, [](const Rival& one) {
+        return one.write.kind == Written::Kind::reset;
+      });
+      if (rule == Rule::type ? has_loser : !only_resets) conflicts.push_back(std::move(conflict));
     }
+  };
+  for (auto& [name, rivals] : contested_names(writes, place)) {
+    add_removals({}, name, rivals);
+    add_conflicts(name, Rule::type, rivals);
   }
+  unite_assigned_numbers(writes);
+  for (auto& [path, rivals] : writes) {
+    add_removals(removals, path, rivals);
+    add_conflicts(path, rule_of(path), rivals);
+  }
+  std::ranges::stable_sort(conflicts, {}, &Conflict::path);
   return conflicts;
 }
 

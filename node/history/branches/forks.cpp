@@ -54,8 +54,9 @@ Result<LastEvents> last_events(const Archive& archive, const std::string& space,
   LastEvents last;
   const std::size_t clock_bytes = archive.clock(space).size() * sizeof(Dot);
   std::size_t bytes = 0;
-  auto status = for_each_touching(archive, space, {&place, 1}, true, [&](const EventPtr& event) {
-    if (event->time().millis() == 0 || !affects(*event, {&place, 1})) return true;
+  const std::vector<Path> places = with_every_type(place);
+  auto status = for_each_touching(archive, space, places, true, [&](const EventPtr& event) {
+    if (event->time().millis() == 0 || !affects(*event, places)) return true;
     last.more = last.events.size() == limit || bytes > last_events_bytes_max;
     if (last.more) return false;
     bytes += event->encoded().size() + clock_bytes;

@@ -98,7 +98,7 @@ Result<std::string> ask_to_erase(Transaction& transaction, const std::string& sp
   const Step& last = path.steps().back();
   remove_expiries_at_once(transaction);  // a kept expiry would retain the name
   MapRef parent = transaction.root().at(path.parent());
-  if (auto removed = parent.remove(last.key.as_string(), last.type); !removed) {
+  if (auto removed = parent.remove(last.key.as_string()); !removed) {
     return removed.error();
   }
   if (auto gone = remove_from_results(transaction.root(), path); !gone) return gone.error();
@@ -106,7 +106,7 @@ Result<std::string> ask_to_erase(Transaction& transaction, const std::string& sp
   std::string id = dot.full_name();
   MapRef request = transaction.root().map(erasures_map).map(id);
   const std::pair<std::string_view, Value> fields[] = {
-      {"place", Value(HiddenPlace::of(path).to_string())},
+      {"place", Value(HiddenPlace::of_name(path).to_string())},
       {"version", Value(CausalToken(space, version).to_string())},
       {"time", Value(static_cast<std::int64_t>(told.time_millis))},
       {"author", Value(told.author)},

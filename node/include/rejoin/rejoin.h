@@ -12,6 +12,7 @@
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/json.h"
+#include "rejoin/crdt/superseded.h"
 #include "rejoin/node/affinity.h"
 #include "rejoin/node/attachments.h"
 #include "rejoin/node/node.h"

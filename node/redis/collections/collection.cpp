@@ -69,8 +69,12 @@ std::optional<Key> first_with_elements(const Call& call, std::span<const std::st
     // Other interfaces can create empty collections.
     const std::size_t size = type == KeyType::list ? call.read().list(key.name()).size()
                                                    : call.read().sorted_set(key.name()).size();
-    if (size > 0) return key;
+    if (size == 0) continue;
+    if (call.blocks_for_owner()) return std::nullopt;
+    call.require_ownership();
+    return key;
   }
+  if (!call.may_block()) call.require_ownership();
   return std::nullopt;
 }
 

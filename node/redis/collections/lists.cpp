@@ -67,9 +67,7 @@ void lset(Call& call) {
   if (!key.exists()) fail("ERR no such key");
   const std::optional<std::size_t> at = position_in(list_of(call, key), call.integer(2));
   if (!at) fail("ERR index out of range");
-  ListRef list = call.write().list(key.name());
-  check(list.insert(*at + 1, to_value(call[3])));
-  check(list.remove(*at));
+  check(call.write().list(key.name()).set(*at, to_value(call[3])));
   call.changed(key, EventClass::list, "lset");
   call.reply().ok();
 }
@@ -286,19 +284,19 @@ std::span<const Command> list_commands() {
   static constexpr std::array commands = {
       Command{"lpush", -3, Access::write, one_key, push_elements<left_end, false>},
       Command{"rpush", -3, Access::write, one_key, push_elements<right_end, false>},
-      Command{"lpushx", -3, Access::write, one_key, push_elements<left_end, true>},
-      Command{"rpushx", -3, Access::write, one_key, push_elements<right_end, true>},
+      Command{"lpushx", -3, Access::write, one_key, push_elements<left_end, true>, is_exclusive},
+      Command{"rpushx", -3, Access::write, one_key, push_elements<right_end, true>, is_exclusive},
       Command{"linsert", 5, Access::write, one_key, linsert},
       Command{"lset", 4, Access::write, one_key, lset},
-      Command{"lpop", -2, Access::write, one_key, pop_elements<left_end>},
-      Command{"rpop", -2, Access::write, one_key, pop_elements<right_end>},
+      Command{"lpop", -2, Access::write, one_key, pop_elements<left_end>, is_exclusive},
+      Command{"rpop", -2, Access::write, one_key, pop_elements<right_end>, is_exclusive},
       Command{"blpop", -3, Access::write, {1, -2}, pop_element_or_block<left_end>},
       Command{"brpop", -3, Access::write, {1, -2}, pop_element_or_block<right_end>},
-      Command{"lmpop", -4, Access::write, {2, 2}, lmpop},
+      Command{"lmpop", -4, Access::write, {2, 2}, lmpop, is_exclusive},
       Command{"blmpop", -5, Access::write, {3, 3}, blmpop},
-      Command{"lmove", 5, Access::write, two_keys, lmove},
+      Command{"lmove", 5, Access::write, two_keys, lmove, is_exclusive},
       Command{"blmove", 6, Access::write, two_keys, blmove},
-      Command{"rpoplpush", 3, Access::write, two_keys, rpoplpush},
+      Command{"rpoplpush", 3, Access::write, two_keys, rpoplpush, is_exclusive},
       Command{"brpoplpush", 4, Access::write, two_keys, brpoplpush},
       Command{"lrem", 4, Access::write, one_key, lrem},
       Command{"ltrim", 4, Access::write, one_key, ltrim},

@@ -192,8 +192,8 @@ std::span<const Command> set_commands() {
   static constexpr std::array commands = {
       Command{"sadd", -3, Access::write, one_key, sadd},
       Command{"srem", -3, Access::write, one_key, srem},
-      Command{"smove", 4, Access::write, two_keys, smove},
-      Command{"spop", -2, Access::write, one_key, spop},
+      Command{"smove", 4, Access::write, two_keys, smove, is_exclusive},
+      Command{"spop", -2, Access::write, one_key, spop, is_exclusive},
       Command{"scard", 2, Access::read, one_key, scard},
       Command{"smembers", 2, Access::read, one_key, smembers},
       Command{"sismember", 3, Access::read, one_key, sismember},

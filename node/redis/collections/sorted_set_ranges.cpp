@@ -5,6 +5,7 @@
 
 #include "redis/collections/commands.h"
 #include "redis/collections/sorted_sets.h"
+#include "redis/execution/batch.h"
 #include "rejoin/crdt/types/large_values.h"
 
 namespace rejoin::node::redis {
@@ -159,15 +160,34 @@ void zcount_by(Call& call) {
   call.reply().count(find_range(call, 1, By).ranks.size());
 }
 
+// The first of these members, as many as one step of a removal should take. Until it is stored, a
+// removal needs some thirty times the size of its members.
+std::vector<ScoredMember> removable_members(const SortedSetView& set, Positions ranks,
+                                            std::uint64_t memory_max) {
+  if (memory_max == 0) return set.range(ranks.first, ranks.last);
+  constexpr std::size_t members_per_step = 512;
+  constexpr std::size_t members_per_read = 8;  // their sizes are not known before
+  const std::uint64_t bytes_per_step = memory_max / 512;
+  if (is_read_in_pages(set)) ranks.last = std::min(ranks.last, ranks.first + members_per_step);
+  std::vector<ScoredMember> members;
+  std::size_t bytes = 0;
+  for (std::size_t at = ranks.first; at < ranks.last; at += members_per_read) {
+    for (ScoredMember& one : set.range(at, std::min(ranks.last, at + members_per_read))) {
+      bytes += members.emplace_back(std::move(one)).member.contents().size();
+      if (bytes >= bytes_per_step) return members;
+    }
+  }
+  return members;
+}
+
 template <RangeBy By>
 void zremrange_by(Call& call) {
-  constexpr std::size_t members_per_step = 512;
   auto [key, set, ranks] = find_range(call, 1, By);
   Progress progress = call.take_progress();
   if (By == RangeBy::rank && progress.remaining)  // earlier steps have shifted the ranks
     ranks = {progress.argument, progress.argument + *progress.remaining};
-  const std::size_t step = is_read_in_pages(set) ? members_per_step : ranks.size();
-  const auto members = set.range(ranks.first, std::min(ranks.last, ranks.first + step));
+  const std::vector<ScoredMember> members =
+      removable_members(set, ranks, call.batch().instance().options.memory_max);
   remove_scored(call, key, members, call.lower_case(0));
   progress.count += members.size();
   progress.argument = ranks.first;

@@ -91,7 +91,11 @@ void zincrby(Call& call) { increment_score(call, {}); }
 // An unchanged score is written again, so that the member survives a concurrent removal.
 void zadd(Call& call) {
   const ZaddOptions options = zadd_options(call);
-  if (options.incr) return increment_score(call, options);
+  if (options.nx || options.xx || options.gt || options.lt) call.require_ownership();
+  if (options.incr) {
+    call.prefer_ownership();
+    return increment_score(call, options);
+  }
   std::vector<ScoredMember> members;
   for (std::size_t i = options.pairs_at; i < call.size(); i += 2) {
     const double score = to_double(call[i]);
@@ -269,13 +273,13 @@ void store_scored(Call& call, std::span<const ScoredMember> members) {
 std::span<const Command> sorted_set_commands() {
   static constexpr std::array commands = {
       Command{"zadd", -4, Access::write, one_key, zadd},
-      Command{"zincrby", 4, Access::write, one_key, zincrby},
+      Command{"zincrby", 4, Access::write, one_key, zincrby, is_increment},
       Command{"zrem", -3, Access::write, one_key, zrem},
-      Command{"zpopmin", -2, Access::write, one_key, zpop<true>},
-      Command{"zpopmax", -2, Access::write, one_key, zpop<false>},
+      Command{"zpopmin", -2, Access::write, one_key, zpop<true>, is_exclusive},
+      Command{"zpopmax", -2, Access::write, one_key, zpop<false>, is_exclusive},
       Command{"bzpopmin", -3, Access::write, {1, -2}, bzpop<true>},
       Command{"bzpopmax", -3, Access::write, {1, -2}, bzpop<false>},
-      Command{"zmpop", -4, Access::write, {2, 2}, zmpop},
+      Command{"zmpop", -4, Access::write, {2, 2}, zmpop, is_exclusive},
       Command{"bzmpop", -5, Access::write, {3, 3}, bzmpop},
       Command{"zcard", 2, Access::read, one_key, zcard},
       Command{"zscore", 3, Access::read, one_key, zscore},

@@ -145,6 +145,7 @@ class RequestedId {
     id_ = to_stream_id(has_sequence_ ? text : text.substr(0, text.size() - 2));
   }
 
+  bool is_generated() const { return !has_sequence_; }
   bool is_zero() const { return has_sequence_ && id_ == StreamId(); }
 
   StreamId after(StreamId last, std::int64_t now_ms) const {
@@ -184,6 +185,7 @@ void xadd(Call& call) {
   const Key key = call.key(call[1], KeyType::stream);
   Progress progress = call.take_progress();
   if (progress.output.empty()) {
+    if (requested.is_generated()) call.require_ownership();
     if (!key.exists() && !creates) return call.reply().null();
     const StreamId last = StreamView(call.read().map(key.name())).last_id();
     const StreamId id = requested.after(last, call.now_ms());

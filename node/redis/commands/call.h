@@ -108,7 +108,7 @@ class Call : public Arguments {
   // Call it after each change of a key, with the name of its keyspace event, such as "lpush". It
   // aborts transactions that WATCH the key, and wakes blocked clients.
   void changed(const Key& key, EventClass kind, std::string_view event);
-  // Removes the key, with all its types and its expiry, before it is overwritten.
+  // Removes the key, with its expiry, before it is overwritten.
   void clear(const Key& key);
   // The same, and reports the event "del". Also for a collection that has become empty.
   void remove(const Key& key);
@@ -120,6 +120,17 @@ class Call : public Arguments {
   std::optional<std::int64_t> expiry_ms(const Key& key) const;
   // `is_ttl`: the time was counted from ttl_start_ms().
   void set_expiry(const Key& key, std::optional<std::int64_t> time_ms, bool is_ttl = false);
+
+  // ---- Exclusive writes ----
+
+  // Call it before a write, or a refusal to write, that depends on being first. Unless this node
+  // owns the database, the whole job is undone. It runs again, or fails with TRYAGAIN.
+  void require_ownership() const;
+  // The same for an increment, which goes on if the owner is unreachable.
+  void prefer_ownership() const;
+  // Whether a blocking pop must block although there is an element, because the owner is
+  // unreachable. It is retried. Workers survive a pop that times out, but often not an error.
+  bool blocks_for_owner() const;
 
   // ---- Blocking ----
 

@@ -17,26 +17,28 @@ MapView hash_argument(const Call& call) {
   return call.read().map(call.key(call[1], KeyType::hash).name());
 }
 
-// A counter is hidden by a register of the same name.
-bool is_field(const MapView& hash, std::string_view name, Type type) {
-  return type == Type::reg || (type == Type::counter && !hash.contains(name, Type::reg));
+// Other interfaces can put collections into a hash, which Redis clients do not see.
+bool is_field(Type type) {
+  return type == Type::reg || type == Type::counter || type == Type::text ||
+         type == Type::max_register || type == Type::min_register || type == Type::enable_flag ||
+         type == Type::disable_flag || type == Type::bounded_counter;
 }
 
 std::vector<std::string> field_names(const MapView& hash) {
   std::vector<std::string> names;
   for_each_child(hash, [&](std::string_view name, Type type) {
-    if (is_field(hash, name, type)) names.emplace_back(name);
+    if (is_field(type)) names.emplace_back(name);
   });
   return names;
 }
 
-std::optional<Scalar> read_field(const MapView& hash, std::string_view field) {
-  return read_scalar(hash, Name(field).name());
+std::optional<Value> read_field(const MapView& hash, std::string_view field) {
+  return find_named(hash, Name(field).name()).scalar;
 }
 
-void reply_field(Call& call, const std::optional<Scalar>& field) {
+void reply_field(Call& call, const std::optional<Value>& field) {
   if (!field) return call.reply().null();
-  call.reply_value(field->value);
+  call.reply_value(*field);
 }
 
 std::size_t set_fields(Call& call) {
@@ -46,8 +48,8 @@ std::size_t set_fields(Call& call) {
   std::size_t added = 0;
   for (std::size_t i = 2; i < call.size(); i += 2) {
     const Name field(call[i]);
-    const std::optional<Scalar> before = read_scalar(hash, field.name());
-    if (!before) ++added;
+    const NamedValue before = find_named(hash, field.name());
+    if (!before.scalar) ++added;
     check(write_scalar(hash, field.name(), before, call[i + 1]));
   }
   call.changed(key, EventClass::hash, "hset");
@@ -71,8 +73,8 @@ void hdel(Call& call) {
   std::size_t removed = 0;
   for (const std::string_view bytes : call.from(2)) {
     const Name field(bytes);
-    if (!read_scalar(hash, field.name())) continue;
-    check(remove_scalar(call.write().map(key.name()), field.name()));
+    if (!find_named(hash, field.name()).scalar) continue;
+    check(call.write().map(key.name()).remove(field.name()));
     ++removed;
   }
   call.reply().count(removed);
@@ -85,11 +87,12 @@ void hincrby(Call& call) {
   const std::int64_t amount = call.integer(3);
   const Key key = call.key(call[1], KeyType::hash);
   const Name field(call[2]);
-  const std::optional<Scalar> scalar = read_scalar(call.read().map(key.name()), field.name());
-  const std::optional<std::int64_t> before = scalar ? integer_of(scalar->value) : 0;
+  const NamedValue found = find_named(call.read().map(key.name()), field.name());
+  const std::optional<std::int64_t> before =
+      found.type ? integer_of(found.scalar.value_or(Value())) : 0;
   if (!before) fail("ERR hash value is not an integer");
   call.reply().integer(checked_sum(*before, amount));
-  check(add_to_scalar(call.write().map(key.name()), field.name(), scalar, amount));
+  check(add_to_scalar(call.write().map(key.name()), field.name(), found, amount));
   call.changed(key, EventClass::hash, "hincrby");
 }
 
@@ -99,11 +102,12 @@ void hincrbyfloat(Call& call) {
   if (!std::isfinite(*amount)) fail("ERR value is NaN or Infinity");
   const Key key = call.key(call[1], KeyType::hash);
   const Name field(call[2]);
-  const std::optional<Scalar> scalar = read_scalar(call.read().map(key.name()), field.name());
-  const auto before = parse_long_double(scalar ? bytes_of(scalar->value) : "0");
+  const NamedValue found = find_named(call.read().map(key.name()), field.name());
+  const auto before =
+      parse_long_double(found.type ? bytes_of(found.scalar.value_or(Value())) : "0");
   if (!before) fail("ERR hash value is not a float");
   const std::string sum = decimal_sum(*before, *amount);
-  check(raise_scalar(call.write().map(key.name()), field.name(), scalar, sum));
+  check(raise_scalar(call.write().map(key.name()), field.name(), found, sum));
   call.changed(key, EventClass::hash, "hincrbyfloat");
   call.reply().bulk(sum);
 }
@@ -119,28 +123,25 @@ void hmget(Call& call) {
 void hexists(Call& call) { call.reply().integer(read_field(hash_argument(call), call[2]) ? 1 : 0); }
 
 void hstrlen(Call& call) {
-  const std::optional<Scalar> field = read_field(hash_argument(call), call[2]);
-  call.reply().count(field ? bytes_of(field->value).size() : 0);
+  const std::optional<Value> field = read_field(hash_argument(call), call[2]);
+  call.reply().count(field ? bytes_of(*field).size() : 0);
 }
 
 void hlen(Call& call) {
   const MapView hash = hash_argument(call);
   Progress progress = call.take_progress();
   if (progress.position.empty() && !is_read_in_pages(hash)) {
-    for_each_child(hash, [&](std::string_view name, Type type) {
-      progress.count += is_field(hash, name, type);
-    });
+    for_each_child(hash, [&](std::string_view, Type type) { progress.count += is_field(type); });
     return call.reply().count(progress.count);
   }
   constexpr std::size_t page_fields = 1024;
   const std::vector<Child> page = children_from(hash, "", progress.position, page_fields);
   for (const Child& child : page) {
-    // The next page begins with all types of the last name.
     if (page.size() == page_fields && child.name == page.back().name) {
       progress.position = child.name;
       return call.continue_from(std::move(progress));
     }
-    progress.count += is_field(hash, child.name, child.type);
+    progress.count += is_field(child.type);
   }
   call.reply().count(progress.count);
 }
@@ -158,7 +159,7 @@ void list_hash(Call& call) {
   }
   for (const std::string& name : names) {
     if (WithFields) call.reply().bulk(bytes_of_name(name));
-    if (WithValues) reply_field(call, read_scalar(hash, name));
+    if (WithValues) reply_field(call, find_named(hash, name).scalar);
   }
 }
 
@@ -181,7 +182,7 @@ void hrandfield(Call& call) {
     std::swap(names[slot], names[slot + call.random_below(names.size() - slot)]);
     if (with_values && reply.is_resp3()) reply.array(2);
     reply.bulk(bytes_of_name(names[slot]));
-    if (with_values) reply_field(call, read_scalar(hash, names[slot]));
+    if (with_values) reply_field(call, find_named(hash, names[slot]).scalar);
   }
 }
 
@@ -195,7 +196,7 @@ void hscan(Call& call) {
     std::string field = bytes_of_name(name);
     if (!page.includes(field)) continue;
     items.push_back(std::move(field));
-    items.push_back(bytes_of(read_scalar(hash, name).value_or(Scalar()).value));
+    items.push_back(bytes_of(find_named(hash, name).scalar.value_or(Value())));
   }
   page.reply(call.reply(), items);
 }
@@ -206,10 +207,10 @@ std::span<const Command> hash_commands() {
   static constexpr std::array commands = {
       Command{"hset", -4, Access::write, one_key, hset},
       Command{"hmset", -4, Access::write, one_key, hmset},
-      Command{"hsetnx", 4, Access::write, one_key, hsetnx},
+      Command{"hsetnx", 4, Access::write, one_key, hsetnx, is_exclusive},
       Command{"hdel", -3, Access::write, one_key, hdel},
-      Command{"hincrby", 4, Access::write, one_key, hincrby},
-      Command{"hincrbyfloat", 4, Access::write, one_key, hincrbyfloat},
+      Command{"hincrby", 4, Access::write, one_key, hincrby, is_increment},
+      Command{"hincrbyfloat", 4, Access::write, one_key, hincrbyfloat, is_increment},
       Command{"hget", 3, Access::read, one_key, hget},
       Command{"hmget", -3, Access::read, one_key, hmget},
       Command{"hexists", 3, Access::read, one_key, hexists},

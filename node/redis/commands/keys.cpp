@@ -32,10 +32,9 @@ void copy_value(Call& call, const Key& from, const Key& to, std::string_view eve
   const std::optional<std::int64_t> expiry_ms = call.expiry_ms(from);
   call.clear(to);
   MapRef keys = call.write();
-  const std::optional<Scalar>& scalar = from.scalar();
-  const bool is_counter = scalar && scalar->kind != Scalar::Kind::plain;
-  check(is_counter ? write_scalar(keys, to.name(), scalar, bytes_of(from.value()))
-                   : copy_child(keys, from.name(), to.name(), from.cell_type()));
+  check(from.cell_type() == Type::counter
+            ? write_scalar(keys, to.name(), from.found(), bytes_of(from.value()))
+            : copy_child(keys, from.name(), to.name()));
   call.changed(to, EventClass::generic, event);
   call.set_expiry(to, expiry_ms);
 }
@@ -66,6 +65,7 @@ void copy_key(Call& call) {
     }
   }
   if (call[1] == call[2]) fail("ERR source and destination objects are the same");
+  if (!replaces) call.require_ownership();
   const Key from = call.key(call[1]);
   const Key to = call.key(call[2]);
   const bool copies = from.exists() && (replaces || !to.exists());
@@ -81,7 +81,7 @@ void object_of_key(Call& call) {
   const Key key = call.key(call[2]);
   if (!key.exists()) return call.reply().null();
   if (!call.is(1, "encoding")) return call.reply().integer(1);
-  call.reply().bulk(key.is_float_counter() ? "float_counter" : to_string(key.cell_type()));
+  call.reply().bulk(key.found().is_float_counter ? "float_counter" : to_string(key.cell_type()));
 }
 
 void memory_of_key(Call& call) {
@@ -91,7 +91,7 @@ void memory_of_key(Call& call) {
   }
   const Key key = call.key(call[2]);
   if (!key.exists()) return call.reply().null();
-  call.reply().count(memory_of_child(call.read(), key.name(), key.cell_type()));
+  call.reply().count(memory_of_child(call.read(), key.name()));
 }
 
 // ---- Expiry ----
@@ -128,6 +128,7 @@ struct ExpireConditions {
 template <std::int64_t UnitMs, bool IsAbsolute>
 void expire_key(Call& call) {
   const ExpireConditions conditions(call);
+  if (call.size() > 3) call.require_ownership();
   std::int64_t ms = 0;
   if (__builtin_mul_overflow(call.integer(2), UnitMs, &ms) ||
       __builtin_add_overflow(
@@ -168,8 +169,8 @@ std::span<const Command> key_commands() {
       Command{"exists", -2, Access::read, all_keys, count_existing},
       Command{"touch", -2, Access::read, all_keys, count_existing},
       Command{"type", 2, Access::read, one_key, type_of_key},
-      Command{"rename", 3, Access::write, two_keys, rename_key},
-      Command{"renamenx", 3, Access::write, two_keys, rename_key},
+      Command{"rename", 3, Access::write, two_keys, rename_key, is_exclusive},
+      Command{"renamenx", 3, Access::write, two_keys, rename_key, is_exclusive},
       Command{"copy", -3, Access::write, two_keys, copy_key},
       Command{"object", -2, Access::read, {2, 2}, object_of_key},
       Command{"memory", -2, Access::read, {2, 2}, memory_of_key},

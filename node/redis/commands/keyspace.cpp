@@ -17,10 +17,6 @@ namespace {
 constexpr std::size_t resident_page_keys = 8192;
 constexpr std::size_t evicted_page_keys = 1024;
 
-bool is_key_type(Type type) {
-  return std::ranges::count(stored_types, type, &StoredType::cell) > 0;
-}
-
 // About `most` names from `from` on. They include all keys that begin with `prefix`.
 KeyPage list_keys(const Call& call, std::string_view prefix, std::string_view from,
                   std::size_t most) {
@@ -35,9 +31,6 @@ KeyPage list_keys(const Call& call, std::string_view prefix, std::string_view fr
   if (children.size() >= most) page.next = children[most - 1].name;
   for (Child& child : children) {
     if (child.name == page.next) break;
-    if (!is_key_type(child.type) || (!page.names.empty() && page.names.back() == child.name)) {
-      continue;
-    }
     page.names.push_back(std::move(child.name));
   }
   return page;
@@ -55,15 +48,8 @@ bool continues_after(Call& call, KeyPage& page, Progress& progress) {
   return true;
 }
 
-// Visits each key once, under the type that is shown.
 void for_each_key(const Call& call, const std::function<void(std::string_view)>& visit) {
-  const MapView keys = call.read();
-  for_each_child(keys, [&](std::string_view name, Type type) {
-    for (const StoredType& stored : stored_types) {
-      if (stored.cell == type) return visit(name);
-      if (keys.contains(name, stored.cell)) return;
-    }
-  });
+  for_each_child(call.read(), [&](std::string_view name, Type) { visit(name); });
 }
 
 void keys_matching(Call& call) {

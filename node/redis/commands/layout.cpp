@@ -1,11 +1,14 @@
 #include "redis/commands/layout.h"
 
+#include <array>
+
 #include "rejoin/crdt/base64.h"
 
 namespace rejoin::node::redis {
 
 std::string_view name_of(KeyType type) {
-  constexpr std::array names = {"none", "string", "hash", "list", "set", "zset", "stream"};
+  constexpr std::array names = {"none", "string", "hash",   "list",
+                                "set",  "zset",   "stream", "rejoin"};
   return names[static_cast<std::size_t>(type)];
 }
 
@@ -20,30 +23,28 @@ std::string bytes_of_name(std::string name) {
   return base64_decode(std::string_view(name).substr(escape_prefix.size())).value_or(name);
 }
 
-Path path_of_key(std::string_view name, Type type) {
-  return Path({{Type::map, Value(keys_map)}, {type, Value(name)}});
+Path path_of_key(std::string_view name) {
+  return Path({{Type::map, Value(keys_map)}, {Type::map, Value(name)}});
 }
 
 Key::Key(const MapView& keys, std::string_view bytes)
-    : Name(bytes), scalar_(read_scalar(keys, name())) {
-  if (scalar_) {
-    constexpr std::array cell_types = {Type::reg, Type::counter, Type::map};  // by Scalar::Kind
-    stored_ = {cell_types[static_cast<std::size_t>(scalar_->kind)], KeyType::string};
-    return;
-  }
-  for (const StoredType& stored : stored_types) {
-    if (stored.key == KeyType::string || !keys.contains(name(), stored.cell)) continue;
-    stored_ = stored;
-    if (stored.cell == Type::map && keys.map(name()).contains(stream_marker, Type::max_register)) {
-      stored_.key = KeyType::stream;
-    }
-    return;
+    : Name(bytes), found_(find_named(keys, name())) {
+  if (found_.scalar) {
+    type_ = KeyType::string;
+  } else if (found_.type == Type::map) {
+    const bool is_stream = keys.map(name()).contains(stream_marker, Type::max_register);
+    type_ = is_stream ? KeyType::stream : KeyType::hash;
+  } else if (found_.type) {
+    type_ = found_.type == Type::list         ? KeyType::list
+            : found_.type == Type::set        ? KeyType::set
+            : found_.type == Type::sorted_set ? KeyType::zset
+                                              : KeyType::other;
   }
 }
 
 const Value& Key::value() const {
   static const Value absent;
-  return scalar_ ? scalar_->value : absent;
+  return found_.scalar ? *found_.scalar : absent;
 }
 
 }  // namespace rejoin::node::redis

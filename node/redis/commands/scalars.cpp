@@ -11,30 +11,8 @@ namespace {
 
 constexpr std::size_t total_chars_max = 40;
 
-bool has_kind(const std::optional<Scalar>& scalar, Scalar::Kind kind) {
-  return scalar && scalar->kind == kind;
-}
-
 std::optional<FixedDecimal> parse_total(std::string_view text) {
   return text.size() <= total_chars_max ? FixedDecimal::parse(text) : std::nullopt;
-}
-
-// An integer counter of the same name holds the increments that were concurrent with its
-// conversion.
-FixedDecimal total_of(const MapView& map, std::string_view name) {
-  return FloatCounterView(map.map(name)).exact() +
-         FixedDecimal({.units = increments_of(map.counter(name))});
-}
-
-// Nodes that convert one value concurrently set the same total, and keep each other's increments.
-Status set_total(MapRef map, std::string_view name, const FixedDecimal& total) {
-  REJOIN_TRY(FloatCounterRef(map.map(name)).set(total));
-  return map.counter(name).reset();
-}
-
-Status remove_float_counter(MapRef map, std::string_view name) {
-  if (!FloatCounterView(MapView(map).map(name)).exists()) return {};
-  return map.map(name).clear();
 }
 
 }  // namespace
@@ -53,79 +31,49 @@ std::optional<std::int64_t> integer_of(const Value& value) {
   return value.is_integer() ? value.as_integer() : parse_integer(value.contents());
 }
 
-std::optional<Scalar> read_scalar(const MapView& map, std::string_view name) {
-  std::optional<Value> value = map.reg(name).get();
-  if (!value) {
-    const CounterView counter = map.counter(name);
-    if (!counter.exists()) return std::nullopt;
-    return Scalar{counter.value(), Scalar::Kind::counter};
-  }
-  const auto written = value->is_bytes() ? parse_total(value->contents()) : std::nullopt;
-  if (!written || !FloatCounterView(map.map(name)).exists()) return Scalar{*std::move(value)};
-  // SET may have spelled the total differently, as in "1.50".
-  const FixedDecimal total = total_of(map, name);
-  return Scalar{total == *written ? *std::move(value) : Value(total.to_string()),
-                Scalar::Kind::float_counter};
-}
-
-// A counter that is set to a number stays one, so that concurrent increments still count.
-Status write_scalar(MapRef map, std::string_view name, const std::optional<Scalar>& before,
+// A counter that is set to a number stays one, so that other interfaces still read a number.
+Status write_scalar(MapRef map, std::string_view name, const NamedValue& before,
                     std::string_view bytes) {
-  if (!before || before->kind == Scalar::Kind::plain) return map.reg(name).set(to_value(bytes));
-  if (before->kind == Scalar::Kind::counter) {
-    if (const auto number = parse_integer(bytes); number && map.counter(name).set(*number)) {
-      return {};
-    }
-  } else if (const std::optional<FixedDecimal> total = parse_total(bytes)) {
-    REJOIN_TRY(set_total(map, name, *total));
-    return map.reg(name).set(Value::bytes(bytes));
+  if (before.is_float_counter) {
+    const std::optional<FixedDecimal> total = parse_total(bytes);
+    if (total && total->to_string() == bytes) return FloatCounterRef(map.map(name)).set(*total);
+  } else if (before.type == Type::counter) {
+    if (const auto number = parse_integer(bytes)) return map.counter(name).set(*number);
   }
-  REJOIN_TRY(map.reg(name).set(to_value(bytes)));
-  REJOIN_TRY(remove_float_counter(map, name));
-  return map.counter(name).reset();
+  return map.reg(name).set(to_value(bytes));
 }
 
-// Nodes that convert one register concurrently set the counter to the same value, and keep each
-// other's increments.
-Status add_to_scalar(MapRef map, std::string_view name, const std::optional<Scalar>& before,
+Status add_to_scalar(MapRef map, std::string_view name, const NamedValue& before,
                      std::int64_t amount) {
-  const std::int64_t value = before ? integer_of(before->value).value_or(0) : 0;
-  if (has_kind(before, Scalar::Kind::float_counter)) {
-    return raise_scalar(map, name, before, std::to_string(value + amount));
-  }
   CounterRef counter = map.counter(name);
-  if (has_kind(before, Scalar::Kind::plain)) {
-    REJOIN_TRY(counter.set(value));
-    REJOIN_TRY(map.reg(name).clear());
-  }
   Status added = counter.add(amount);
-  // This node's total of all its increments can overflow although the value does not.
-  if (!added && added.error().code == ErrorCode::out_of_range) return counter.set(value + amount);
-  return added;
+  if (added || !before.scalar || before.type == Type::bounded_counter) return added;
+  // The kernel does not take every spelling of a number. And this node's total of all its
+  // increments can overflow although the value does not.
+  const ErrorCode code = added.error().code;
+  if (code != ErrorCode::wrong_type && code != ErrorCode::out_of_range) return added;
+  const std::int64_t value = integer_of(*before.scalar).value_or(0);
+  if (code == ErrorCode::out_of_range) return counter.set(value + amount);
+  REJOIN_TRY(counter.set(value));
+  return counter.add(amount);
 }
 
 // The increment is the difference of the two texts, so one node rounds exactly as Redis does.
-Status raise_scalar(MapRef map, std::string_view name, const std::optional<Scalar>& before,
+Status raise_scalar(MapRef map, std::string_view name, const NamedValue& before,
                     std::string_view sum) {
-  const std::string text = before ? bytes_of(before->value) : "0";
+  const std::string text = before.scalar ? bytes_of(*before.scalar) : "0";
   std::optional<FixedDecimal> from = parse_total(text);
   if (!from) from = parse_total(format_decimal(parse_long_double(text).value_or(0)));
   const std::optional<FixedDecimal> to = parse_total(sum);
-  const bool is_counted = has_kind(before, Scalar::Kind::float_counter);
-  if (!from || !to || !(*to - *from).is_in_range()) {
-    return write_scalar(map, name, before, sum);
-  }
+  if (!from || !to || !(*to - *from).is_in_range()) return write_scalar(map, name, before, sum);
   FloatCounterRef counter(map.map(name));
-  // A float counter may be left over from a field that was removed or overwritten.
-  if (!is_counted && (before || counter.exists())) REJOIN_TRY(set_total(map, name, *from));
-  REJOIN_TRY(counter.add(*to - *from));
-  return map.reg(name).set(Value::bytes(sum));
-}
-
-Status remove_scalar(MapRef map, std::string_view name) {
-  REJOIN_TRY(map.reg(name).clear());
-  REJOIN_TRY(remove_float_counter(map, name));
-  return map.counter(name).reset();
+  Status added = counter.add(*to - *from);
+  if (added || added.error().code != ErrorCode::wrong_type ||
+      before.type == Type::bounded_counter) {
+    return added;
+  }
+  REJOIN_TRY(counter.set(*from));  // it was spelled as in "1.50" or "5e3"
+  return counter.add(*to - *from);
 }
 
 std::int64_t checked_sum(std::int64_t value, std::int64_t amount) {

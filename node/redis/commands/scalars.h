@@ -1,4 +1,4 @@
-// How a string or a hash field is stored: as a register, or as a counter once it is incremented.
+// How a string or a hash field is stored: as a register, to which increments add counters.
 #pragma once
 
 #include <cstdint>
@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "rejoin/crdt/types/map.h"
+#include "host/names.h"
 
 namespace rejoin::node::redis {
 
@@ -16,28 +16,15 @@ Value to_value(std::string_view bytes);
 std::string bytes_of(const Value& value);
 std::optional<std::int64_t> integer_of(const Value& value);
 
-// If a name has a register and a counter, the register is shown.
-//
-// Each write to a float counter also stores the new total in the register, as bytes, unlike any
-// other command. The float counter is shown only while the register has such a value, so any write
-// to the register replaces it.
-struct Scalar {
-  enum class Kind : std::uint8_t { plain, counter, float_counter };
-  Value value;
-  Kind kind = Kind::plain;
-};
-std::optional<Scalar> read_scalar(const MapView& map, std::string_view name);
-
-// In these, `before` is what read_scalar() returns.
-Status write_scalar(MapRef map, std::string_view name, const std::optional<Scalar>& before,
+// In these, `before` is what find_named() returns.
+Status write_scalar(MapRef map, std::string_view name, const NamedValue& before,
                     std::string_view bytes);
 // `before` must be an integer, and the sum must fit.
-Status add_to_scalar(MapRef map, std::string_view name, const std::optional<Scalar>& before,
+Status add_to_scalar(MapRef map, std::string_view name, const NamedValue& before,
                      std::int64_t amount);
 // Increments the number `before`, so that it becomes `sum`.
-Status raise_scalar(MapRef map, std::string_view name, const std::optional<Scalar>& before,
+Status raise_scalar(MapRef map, std::string_view name, const NamedValue& before,
                     std::string_view sum);
-Status remove_scalar(MapRef map, std::string_view name);
 
 // These fail the command if the sum does not fit. The second returns it as text.
 std::int64_t checked_sum(std::int64_t value, std::int64_t amount);

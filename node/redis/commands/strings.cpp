@@ -10,7 +10,7 @@
 namespace rejoin::node::redis {
 
 void store_string(Call& call, const Key& key, std::string_view bytes, std::string_view event) {
-  check(write_scalar(call.write(), key.name(), key.scalar(), bytes));
+  check(write_scalar(call.write(), key.name(), key.found(), bytes));
   call.changed(key, EventClass::string, event);
 }
 
@@ -90,6 +90,7 @@ void overwrite_until(Call& call, const Key& key, std::string_view bytes, std::in
 void set_string(Call& call) {
   const SetOptions options = SetOptions::of(call, 3, true);
   const std::optional<std::int64_t> expiry_ms = options.expiry_ms(call);
+  if (options.only_new || options.only_existing || options.returns_old) call.require_ownership();
   const Key key = options.returns_old ? call.key(call[1], KeyType::string) : call.key(call[1]);
   if (options.returns_old) reply_string(call, key);
   if (key.exists() ? options.only_new : options.only_existing) {
@@ -213,7 +214,7 @@ void add_integer(Call& call, std::int64_t amount) {
   const std::optional<std::int64_t> before = key.exists() ? integer_of(key.value()) : 0;
   if (!before) fail("ERR value is not an integer or out of range");
   call.reply().integer(checked_sum(*before, amount));
-  check(add_to_scalar(call.write(), key.name(), key.scalar(), amount));
+  check(add_to_scalar(call.write(), key.name(), key.found(), amount));
   call.changed(key, EventClass::string, "incrby");
 }
 
@@ -232,7 +233,7 @@ void incrbyfloat(Call& call) {
   const auto amount = parse_long_double(call[2]);
   if (!before || !amount) fail("ERR value is not a valid float");
   const std::string sum = decimal_sum(*before, *amount);
-  check(raise_scalar(call.write(), key.name(), key.scalar(), sum));
+  check(raise_scalar(call.write(), key.name(), key.found(), sum));
   call.changed(key, EventClass::string, "incrbyfloat");
   call.reply().bulk(sum);
 }
@@ -249,19 +250,19 @@ std::span<const Command> string_commands() {
       Command{"set", -3, Access::write, one_key, set_string},
       Command{"setex", 4, Access::write, one_key, setex},
       Command{"psetex", 4, Access::write, one_key, setex},
-      Command{"setnx", 3, Access::write, one_key, setnx},
+      Command{"setnx", 3, Access::write, one_key, setnx, is_exclusive},
       Command{"mset", -3, Access::write, {1, -1, 2}, mset},
-      Command{"msetnx", -3, Access::write, {1, -1, 2}, msetnx},
-      Command{"getset", 3, Access::write, one_key, getset},
-      Command{"getdel", 2, Access::write, one_key, getdel},
+      Command{"msetnx", -3, Access::write, {1, -1, 2}, msetnx, is_exclusive},
+      Command{"getset", 3, Access::write, one_key, getset, is_exclusive},
+      Command{"getdel", 2, Access::write, one_key, getdel, is_exclusive},
       Command{"getex", -2, Access::write, one_key, getex},
       Command{"append", 3, Access::write, one_key, append_string},
       Command{"setrange", 4, Access::write, one_key, setrange},
-      Command{"incr", 2, Access::write, one_key, incr},
-      Command{"decr", 2, Access::write, one_key, decr},
-      Command{"incrby", 3, Access::write, one_key, incrby},
-      Command{"decrby", 3, Access::write, one_key, decrby},
-      Command{"incrbyfloat", 3, Access::write, one_key, incrbyfloat},
+      Command{"incr", 2, Access::write, one_key, incr, is_increment},
+      Command{"decr", 2, Access::write, one_key, decr, is_increment},
+      Command{"incrby", 3, Access::write, one_key, incrby, is_increment},
+      Command{"decrby", 3, Access::write, one_key, decrby, is_increment},
+      Command{"incrbyfloat", 3, Access::write, one_key, incrbyfloat, is_increment},
   };
   return commands;
 }

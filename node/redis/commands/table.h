@@ -37,6 +37,9 @@ inline constexpr unsigned controls_multi = 1U << 6;    // MULTI does not queue i
 inline constexpr unsigned not_in_script = 1U << 7;
 inline constexpr unsigned may_write = 1U << 8;    // it gets write access if the client has that
 inline constexpr unsigned counts_keys = 1U << 9;  // argument 2 is the number of keys that follow
+// Call::require_ownership() and Call::prefer_ownership(), whatever the arguments.
+inline constexpr unsigned is_exclusive = 1U << 10;
+inline constexpr unsigned is_increment = 1U << 11;
 
 struct Command {
   std::string_view name;  // in lower case

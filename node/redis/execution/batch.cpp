@@ -40,7 +40,7 @@ bool is_sure_to_write(const Job& job) {
 WatchedKey watched_state(const Call& call, std::string_view bytes) {
   const Key key = call.key(bytes);
   if (!key.exists()) return {};
-  return {hash_of_child(call.read(), key.name(), key.cell_type()), call.expiry_ms(key)};
+  return {hash_of_child(call.read(), key.name()), call.expiry_ms(key)};
 }
 
 std::size_t Batch::run(std::span<const ClientPtr> clients, std::size_t jobs_max) {
@@ -79,9 +79,10 @@ Status Batch::transact(const std::string& author) {
     return {};
   }
   Status ran;
-  const auto receipt =
-      database_.space->transact_buffered({.author = author}, [&](Transaction& transaction) {
+  const auto receipt = database_.space->transact_as_owner(
+      {.author = author}, [&](Transaction& transaction, bool is_owner) {
         transaction_ = &transaction;
+        may_run_exclusive_ = is_owner || database_.rule == Exclusivity::local;
         keys_ = writable_keys_ = transaction.root().map(keys_map);
         return ran = run_jobs();
       });
@@ -144,9 +145,11 @@ Status Batch::run_job(Client& client) {
   has_written_ = is_in_multi_ = false;
   first_savepoint_.reset();
   script_start_.reset();
-  script_bytes_ = 0;
+  script_bytes_ = script_writes_ = 0;
   marks_.back().has_written |= job.access == Access::write;
   std::string error;
+  bool needs_owner = false;
+  const std::size_t increments_before = local_increments_;
   try {
     if (transaction_ == nullptr && is_sure_to_write(job)) fail(write_refusal_);
     if (job.multi) {
@@ -156,6 +159,10 @@ Status Batch::run_job(Client& client) {
     } else {
       client.replies += job.reply;
     }
+  } catch (const NotOwner&) {
+    const std::optional<Status>& answer = database_.owner_queue.answer;
+    needs_owner = !answer || answer->ok();
+    error = "TRYAGAIN " + (needs_owner ? "" : answer->error().message);
   } catch (const CommandError& failure) {
     error = failure.what();
   } catch (const LoadError& failure) {
@@ -174,7 +181,8 @@ Status Batch::run_job(Client& client) {
     }
     client.replies.resize(begin);
     messages_.resize(messages_before);
-    fail_job(client, error);
+    local_increments_ = increments_before;
+    needs_owner ? wait_for_owner(client) : fail_job(client, error);
   } else if (!blocking_ && !progress_) {
     if (job.is_partial) client.replies.resize(begin);
     const bool is_pushed = job.command != nullptr && (job.command->flags & replies_by_push) != 0;
@@ -200,9 +208,15 @@ void Batch::run_command(Client& client, Reply& reply) {
     if (!rewritten.empty()) words = rewritten;
   }
   Call call(*this, client, words, reply);
-  job.command->run(call);
+  run_handler(*job.command, call);
   if (!has_written_) return;
   for (const std::string_view word : words) bytes_written_ += word.size();
+}
+
+void Batch::run_handler(const Command& command, Call& call) {
+  if (!may_run_exclusive_ && (command.flags & is_exclusive) != 0) call.require_ownership();
+  if (!may_run_exclusive_ && (command.flags & is_increment) != 0) call.prefer_ownership();
+  command.run(call);
 }
 
 void Batch::run_multi(Client& client, Reply& reply) {
@@ -213,6 +227,7 @@ void Batch::run_multi(Client& client, Reply& reply) {
     client.is_watch_broken = watched_state(call, place.second) != state;
   }
   if (client.is_watch_broken) return reply.null_array();
+  if (!client.watched.empty() && multi.access == Access::write) call.require_ownership();
   is_in_multi_ = true;
   reply.array(multi.requests.size());
   for (const Multi::Request& request : multi.requests) run_queued(client, request, reply);
@@ -242,10 +257,10 @@ void Batch::run_nested(Client& client, const Command& command,
   const std::size_t messages_before = messages_.size();
   try {
     do {
-      if (progress_ && is_in_script) script_time_left();
+      if (progress_ && is_in_script) check_script();
       client.progress = std::exchange(progress_, {});
       Call call(*this, client, words, reply);
-      command.run(call);
+      run_handler(command, call);
     } while (progress_);
     if (std::exchange(blocking_, {})) reply.null_array();
   } catch (const CommandError&) {
@@ -257,18 +272,9 @@ void Batch::run_nested(Client& client, const Command& command,
 
 // ---- Scripts ----
 
-std::chrono::nanoseconds Batch::script_time_left() {
-  const Deadline now = steady_now();
-  if (!script_start_) script_start_ = now;
-  const auto left = instance_.options.redis.script_timeout - (now - *script_start_);
-  if (left.count() <= 0) fail_script_timeout();
-  return left;
-}
-
-void Batch::fail_script_timeout() const {
-  fail_script_limit("ran for more than " +
-                    std::to_string(instance_.options.redis.script_timeout.count()) +
-                    " ms (redis.script_timeout_ms)");
+std::chrono::nanoseconds Batch::check_script() {
+  if (!script_start_) script_start_ = steady_now();
+  return instance_.busy_script.check(*marks_.back().client, database_, *script_start_);
 }
 
 void Batch::run_for_script(Client& client, const Command& command,
@@ -278,18 +284,25 @@ void Batch::run_for_script(Client& client, const Command& command,
     fail("NOPERM the token could not write when it sent this script");
   }
   if (command.access == Access::write && transaction_ == nullptr) throw WriteError(write_refusal_);
+  if (command.access == Access::write && !may_run_exclusive_) throw NotOwner();
   const std::size_t messages_before = messages_.size();
   const std::size_t bytes_before = uncommitted_bytes(keys_);
+  const auto writes = [&] { return transaction_ == nullptr ? 0 : transaction_->size(); };
+  const std::size_t writes_before = writes();
   run_nested(client, command, words, reply, true);
-  if (command.access == Access::write || messages_.size() > messages_before) {
-    // A command such as COPY writes much more than its words.
-    const std::size_t bytes =
-        std::max(bytes_before + transaction_bytes(words), uncommitted_bytes(keys_)) - bytes_before;
-    bytes_written_ += bytes;
-    script_bytes_ += bytes;
-  }
+  if (command.access != Access::write && messages_.size() == messages_before) return;
+  // Even a command that changes nothing keeps a savepoint, and may keep a cell for its key.
+  const std::size_t longest_word = std::ranges::max(words, {}, &std::string_view::size).size();
+  const std::size_t bytes =
+      std::max(bytes_before + longest_word, uncommitted_bytes(keys_)) - bytes_before;
+  bytes_written_ += bytes;
+  script_bytes_ += bytes;
+  script_writes_ += std::max(writes_before + 1, writes()) - writes_before;
   if (const std::size_t limit = instance_.limits.request.bytes_max; script_bytes_ > limit) {
     fail_script_limit("wrote or published more than " + std::to_string(limit) + " bytes");
+  }
+  if (const std::size_t limit = instance_.limits.request.words_max; script_writes_ > limit) {
+    fail_script_limit("wrote or published more than " + std::to_string(limit) + " times");
   }
 }
 
@@ -301,10 +314,11 @@ void Batch::log(LogEntry entry) {
 void Batch::pause_after_scripts() {
   if (marks_.empty() || marks_.back().client->script_time <= batch_time_max) return;
   Client& client = *marks_.back().client;
-  const std::chrono::nanoseconds time = std::exchange(client.script_time, {});
+  std::chrono::nanoseconds time = std::exchange(client.script_time, {});
   client.is_paused = true;
   client.has_run_slow_script = time > slow_script_time;
   if (!client.has_run_slow_script) return;
+  time = std::min<std::chrono::nanoseconds>(time, instance_.options.redis.script_timeout);
   instance_.slow_scripts_resume_at =
       std::max(instance_.slow_scripts_resume_at, steady_now() + time / rests_per_script_time);
 }
@@ -314,6 +328,18 @@ void fail_script_limit(const std::string& what) {
 }
 
 // ---- Outcomes ----
+
+// A blocked client stays blocked, so that its timeout goes on.
+void Batch::wait_for_owner(Client& client) {
+  progress_.reset();
+  blocking_.reset();
+  client.awaits_owner = !client.blocked;
+  if (!client.blocked) return;
+  blocking_.emplace();
+  found_no_key_ = true;
+  database_.owner_queue.keys.push_back(client.blocked->ready_key.value_or(""));
+  instance_.executor.schedule_turn();
+}
 
 void Batch::fail_job(Client& client, const std::string& error) {
   blocking_.reset();
@@ -330,13 +356,20 @@ void Batch::undo() {
     mark.client->next_job = mark.next_job;
     mark.client->replies.resize(mark.reply_bytes);
     mark.client->replies_to_skip = mark.replies_to_skip;
+    mark.client->awaits_owner = false;
   }
 }
 
 void Batch::conclude() {
   instance_.commands_processed += jobs_run_;
+  database_.owner_queue.local_increments += local_increments_;
   for (const Mark& mark : marks_) {
     Client& client = *mark.client;
+    if (client.awaits_owner) {
+      --instance_.commands_processed;
+      instance_.executor.hold_until_owned(database_, client);
+      if (client.next_job == mark.next_job) continue;
+    }
     const bool stays_blocked = client.blocked && blocking_;
     if (!mark.has_written || !committed_ || stays_blocked) continue;
     client.last_writes[&database_] = committed_;

@@ -22,18 +22,17 @@ class Batch {
   Instance& instance() const { return instance_; }
   Database& database() const { return database_; }
   void publish(Message message) { messages_.push_back(std::move(message)); }  // after the commit
-  // Whether a blocked command was skipped because its key does not exist.
+  // Whether a blocked command was skipped because its key does not exist, or awaits the owner.
   bool found_no_key() const { return found_no_key_; }
 
   // ---- Scripts ----
 
-  // The first call in a job starts the clock, so the scripts of a MULTI share their time. It fails
-  // the job if none is left.
-  std::chrono::nanoseconds script_time_left();
+  // See BusyScript::check(). The first call in a job starts the clock, so the scripts of a MULTI
+  // share their time.
+  std::chrono::nanoseconds check_script();
   // Runs a command of a script. If it throws a CommandError, it has had no effect.
   void run_for_script(Client& client, const Command& command,
                       std::span<const std::string_view> words, Reply& reply);
-  [[noreturn]] void fail_script_timeout() const;
   void log(LogEntry entry);  // after the commit; a batch keeps only its first few
 
  private:
@@ -58,6 +57,8 @@ class Batch {
   void run_queued(Client& client, const Multi::Request& request, Reply& reply);
   void run_nested(Client& client, const Command& command, std::span<const std::string_view> words,
                   Reply& reply, bool is_in_script);
+  void run_handler(const Command& command, Call& call);
+  void wait_for_owner(Client& client);
   void fail_job(Client& client, const std::string& error);
   void undo();
   void conclude();
@@ -72,6 +73,7 @@ class Batch {
   MapRef writable_keys_;
   MapView keys_;
   std::string write_refusal_;  // why there is no transaction
+  bool may_run_exclusive_ = false;
   std::int64_t now_ms_ = 0;
   Deadline started_at_;
 
@@ -82,6 +84,7 @@ class Batch {
   std::vector<LogEntry> log_entries_;
   std::shared_ptr<const Clock> committed_;
   bool found_no_key_ = false;
+  std::size_t local_increments_ = 0;
 
   // Of the running job.
   bool has_written_ = false;
@@ -91,6 +94,7 @@ class Batch {
   std::optional<std::size_t> first_savepoint_;  // of a MULTI or script; it precedes all its writes
   std::optional<Deadline> script_start_;
   std::size_t script_bytes_ = 0;  // that scripts have written or published
+  std::size_t script_writes_ = 0;
 };
 
 // Ends a script, and the MULTI around it, without any effect. `what` completes "because it".

@@ -64,7 +64,7 @@ std::uint64_t Call::random_below(std::uint64_t bound) {
 Key Call::key(std::string_view bytes) const {
   if (const Caller* caller = client_.caller.get();
       caller != nullptr && !caller->reaches_all_paths()) {
-    const Path path = path_of_key(Name(bytes).name(), Type::map);
+    const Path path = path_of_key(Name(bytes).name());
     if (!caller->reaches(path)) {
       batch_.instance_.deny(client_,
                             "the path " + path.to_string() + " is outside the token's rule");
@@ -113,13 +113,7 @@ void Call::changed(const Key& key, EventClass kind, std::string_view event) {
 }
 
 void Call::clear(const Key& key) {
-  if (!key.exists()) return;
-  MapRef keys = write();
-  for (const StoredType& stored : stored_types) {
-    if (stored.cell == key.cell_type() || !keys.contains(key.name(), stored.cell)) continue;
-    check(keys.remove(key.name(), stored.cell));
-  }
-  check(keys.remove(key.name(), key.cell_type()));
+  if (key.exists()) check(write().remove(key.name()));
 }
 
 void Call::remove(const Key& key) {
@@ -139,11 +133,6 @@ bool Call::remove_in_steps(const Key& key, std::string& position) {
     return false;
   }
   position.clear();
-  for (const StoredType& stored : stored_types) {
-    if (stored.cell != type && read().contains(key.name(), stored.cell)) {
-      check(write().remove(key.name(), stored.cell));
-    }
-  }
   created_ = key.bytes();  // it is not new, even if it no longer exists
   changed(key, EventClass::generic, "del");
   return true;
@@ -170,6 +159,31 @@ void Call::set_expiry(const Key& key, std::optional<std::int64_t> time_ms, bool 
   if (!time_ms) return check(persist(transaction, key.path()));
   const WallTime time(std::chrono::milliseconds(std::min(*time_ms, expiry_ms_max)));
   check((is_ttl ? end_ttl_at : expire_at)(transaction, key.path(), time));
+}
+
+// ---- Exclusive writes ----
+
+// Without a transaction, the write is refused anyway.
+void Call::require_ownership() const {
+  if (!batch_.may_run_exclusive_ && batch_.transaction_ != nullptr) throw NotOwner();
+}
+
+void Call::prefer_ownership() const {
+  const Database& database = batch_.database_;
+  if (batch_.may_run_exclusive_ || database.rule == Exclusivity::required ||
+      !database.owner_queue.is_refused()) {
+    return require_ownership();
+  }
+  ++batch_.local_increments_;
+}
+
+bool Call::blocks_for_owner() const {
+  constexpr std::chrono::milliseconds retry_interval{250};
+  if (batch_.may_run_exclusive_ || !may_block() || !batch_.database_.owner_queue.is_refused())
+    return false;
+  client_.retries_pop_at = steady_now() + retry_interval;
+  client_.wake();
+  return true;
 }
 
 // ---- Blocking ----

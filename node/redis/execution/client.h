@@ -103,6 +103,8 @@ struct Client : std::enable_shared_from_this<Client> {
   bool replies_are_off = false;
   int replies_to_skip = 0;
   std::optional<BlockedCommand> blocked;
+  Deadline retries_pop_at = no_deadline;
+  bool awaits_owner = false;  // it is held in an OwnerQueue
   std::optional<Progress> progress;
   bool is_paused = false;                   // between two steps of a long command, or after scripts
   std::chrono::nanoseconds script_time{0};  // since scripts last made it pause
@@ -123,7 +125,8 @@ struct Client : std::enable_shared_from_this<Client> {
   Job& job() { return jobs[next_job]; }
   bool has_jobs() const { return next_job < jobs.size(); }
   bool can_run() const {
-    return has_jobs() && !blocked && !is_paused && replies.size() < reply_round_bytes &&
+    return has_jobs() && !blocked && !is_paused && !awaits_owner &&
+           replies.size() < reply_round_bytes &&
            !(jobs[next_job].is_alone && (holds > 0 || !replies.empty()));
   }
   // Ends a command whose reply starts at `begin`, as CLIENT REPLY specifies.

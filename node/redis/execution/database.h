@@ -7,13 +7,14 @@
 #include "host/paging.h"
 #include "redis/commands/key_cursors.h"
 #include "redis/execution/client.h"
+#include "redis/execution/owner_queue.h"
 #include "rejoin/node/space.h"
 
 namespace rejoin::node::redis {
 
 struct KeyWaiters {
-  std::vector<ClientPtr> clients;           // in the order in which they blocked
-  std::map<KeyType, Subscription> watches;  // for writes of other nodes and interfaces
+  std::vector<ClientPtr> clients;     // in the order in which they blocked
+  std::optional<Subscription> watch;  // for writes of other nodes and interfaces
 };
 
 struct Database {
@@ -21,6 +22,8 @@ struct Database {
   std::string name;
   Result<Space> space;  // an error if it was deleted before the node started
   bool is_durable;
+  Exclusivity rule = space ? space->exclusivity() : Exclusivity::local;
+  OwnerQueue owner_queue = {};
 
   bool has_evicted = false;  // as it was a moment ago
   Deadline eviction_checked_at = {};

@@ -13,11 +13,6 @@ void release(Client& client) {
   if (--client.holds == 0) client.wake();
 }
 
-Type cell_type_of(KeyType type) {
-  const auto* stored = std::ranges::find(stored_types, type, &StoredType::key);
-  return stored == stored_types.end() ? Type::map : stored->cell;
-}
-
 }  // namespace
 
 Deadline deadline_after(std::chrono::milliseconds timeout) {
@@ -38,6 +33,7 @@ void Executor::schedule_turn() {
 }
 
 void Executor::end_turn() {
+  for (Database& database : instance_.databases) resume_exclusive(database);
   for (auto begin = queue_.begin(); begin != queue_.end();) {
     const Database* database = (*begin)->job().database;
     const Caller* caller = (*begin)->caller.get();
@@ -49,6 +45,7 @@ void Executor::end_turn() {
   }
   for (Database& database : instance_.databases) {
     serve_waiters(database);
+    renew_request(database);
     flush(database);
   }
   instance_.channels.flush();
@@ -68,8 +65,42 @@ void Executor::run_group(std::span<const ClientPtr> clients) {
     const std::size_t undone =
         Batch(instance_, database).run(clients, singles > 0 ? 1 : batch_jobs_max);
     singles = singles > 0 ? singles - 1 : undone;
-    serve_waiters(database);
+    if (!instance_.busy_script.is_running()) serve_waiters(database);
   }
+}
+
+// ---- Ownership ----
+
+void Executor::hold_until_owned(Database& database, Client& client) {
+  ++client.holds;
+  database.owner_queue.clients.push_back(client.shared_from_this());
+  schedule_turn();
+}
+
+void Executor::resume_exclusive(Database& database) {
+  OwnerQueue& waiting = database.owner_queue;
+  if (!waiting.answer) return;
+  for (ClientPtr& client : std::exchange(waiting.clients, {})) {
+    client->awaits_owner = false;
+    queue_.push_back(std::move(client));
+  }
+  for (std::string& key : std::exchange(waiting.keys, {}))
+    database.ready_keys.push_back(std::move(key));
+}
+
+// It precedes the flush, so that a hand-over shares the fsync of this turn's writes.
+void Executor::renew_request(Database& database) {
+  OwnerQueue& waiting = database.owner_queue;
+  if (std::exchange(waiting.answer, {})) waiting.request.reset();
+  if (waiting.local_increments > 0)
+    database.space->count_nonexclusive(std::exchange(waiting.local_increments, 0));
+  if (waiting.request || (waiting.clients.empty() && waiting.keys.empty())) return;
+  waiting.request = database.space->request_ownership([this, &waiting](const Status& answer) {
+    instance_.mailbox.post([this, &waiting, answer] {
+      waiting.answer = answer;
+      schedule_turn();
+    });
+  });
 }
 
 // ---- Durability ----
@@ -108,13 +139,13 @@ void Executor::block(Database& database, Client& client, Blocking blocking) {
     KeyWaiters& waiters = database.waiters[key];
     if (!waiters.clients.empty() && waiters.clients.back().get() == &client) continue;
     waiters.clients.push_back(client.shared_from_this());
-    if (waiters.watches.contains(blocking.type)) continue;
+    if (waiters.watch) continue;
     const auto make_ready = [this, &database, key] {
       database.ready_keys.push_back(key);
       schedule_turn();
     };
-    waiters.watches[blocking.type] = database.space->watch(
-        path_of_key(Name(key).name(), cell_type_of(blocking.type)),
+    waiters.watch = database.space->watch(
+        path_of_key(Name(key).name()),
         [this, make_ready](const ChangeNotice&) { instance_.mailbox.post(make_ready); });
     make_ready();  // another node's write may have arrived before the watch began
   }

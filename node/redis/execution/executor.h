@@ -21,6 +21,7 @@ class Executor {
   void schedule_turn();
 
   void hold_until_durable(Database& database, Client& client, const Clock& writes);
+  void hold_until_owned(Database& database, Client& client);
   void block(Database& database, Client& client, Blocking blocking);
   static void unblock(Database& database, Client& client);
 
@@ -34,6 +35,8 @@ class Executor {
   void run_group(std::span<const ClientPtr> clients);
   void serve_waiters(Database& database);
   bool retry(Database& database, const ClientPtr& client, const std::string& key);
+  void resume_exclusive(Database& database);
+  void renew_request(Database& database);
   void flush(Database& database);
 
   Instance& instance_;

@@ -28,7 +28,7 @@ Limits::Limits(const NodeOptions& options)
       cached_script_bytes_max(share_of(options.memory_max, 64, 32U << 20)) {}
 
 Instance::Instance(NodeHandle handle, const NodeOptions& node_options, AccessTokens& access_tokens,
-                   FillCheck fill_check)
+                   FillCheck fill_check, const std::atomic<bool>& is_node_stopping)
     : node(std::move(handle)),
       options(node_options),
       tokens(access_tokens),
@@ -36,7 +36,8 @@ Instance::Instance(NodeHandle handle, const NodeOptions& node_options, AccessTok
       limits(options),
       channels(*this),
       executor(*this),
-      script_cache(limits.cached_script_bytes_max) {}
+      script_cache(limits.cached_script_bytes_max),
+      busy_script(*this, is_node_stopping) {}
 
 Status Instance::open() {
   const auto open_space = [&](const std::string& name, bool durable) {

@@ -9,6 +9,7 @@
 #include "base/fill_state.h"
 #include "base/log_entry.h"
 #include "redis/channels/channels.h"
+#include "redis/execution/busy_script.h"
 #include "redis/execution/database.h"
 #include "redis/execution/executor.h"
 #include "redis/execution/mailbox.h"
@@ -36,7 +37,7 @@ struct Limits {
 // Only the event loop's thread uses it, except for `mailbox`.
 struct Instance {
   Instance(NodeHandle handle, const NodeOptions& node_options, AccessTokens& access_tokens,
-           FillCheck fill_check);
+           FillCheck fill_check, const std::atomic<bool>& is_node_stopping);
   Status open();  // the spaces
 
   static bool has_write_access(const Client& client);
@@ -68,6 +69,7 @@ struct Instance {
   std::function<void(LogEntry)> log;
 
   ScriptCache script_cache;
+  BusyScript busy_script;
   std::shared_ptr<Interpreter> interpreter;  // created by the first script
   Deadline slow_scripts_resume_at = {};
 

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <mutex>
+#include <vector>
 
 #include "server/io/event_loop.h"
 
@@ -15,14 +16,17 @@ class Mailbox {
     const std::lock_guard guard(mutex_);
     loop_ = loop;
   }
-  void post(std::function<void()> work) {
-    const std::lock_guard guard(mutex_);
-    if (loop_ != nullptr) loop_->post(std::move(work));
-  }
+  void post(std::function<void()> work);
+  // From long work on the loop: lets the connections take a turn. Posted work stays for later.
+  void serve_only_connections();
 
  private:
   std::mutex mutex_;
   EventLoop* loop_ = nullptr;
+
+  // Only the loop uses these.
+  bool is_holding_ = false;
+  std::vector<std::function<void()>> held_;
 };
 
 }  // namespace rejoin::node::redis

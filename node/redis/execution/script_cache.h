@@ -12,6 +12,7 @@ struct Script {
   std::string sha;  // of its text, in lower case
   std::string bytecode;
   bool is_read_only = false;
+  bool names_writes = false;  // its text has the name of a command that writes, in quotes
 };
 
 // Drops the least recently used scripts. Clients send a script again when they get NOSCRIPT.

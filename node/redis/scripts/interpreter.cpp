@@ -113,7 +113,7 @@ void Interpreter::run_in_sandbox(Call& call, const Sandbox::Body& body) {
   const Ending ending{running_};
   Sandbox::Outcome outcome = Sandbox::Outcome::done;
   try {
-    outcome = sandbox_.run(call.batch().script_time_left(), body);
+    outcome = sandbox_.run([&] { return call.batch().check_script(); }, body);
     if (running_ != nullptr && running_->failure) std::rethrow_exception(running_->failure);
   } catch (const ReplyTooLarge&) {
     outcome = Sandbox::Outcome::out_of_memory;
@@ -121,8 +121,6 @@ void Interpreter::run_in_sandbox(Call& call, const Sandbox::Body& body) {
   switch (outcome) {
     case Sandbox::Outcome::done:
       return;
-    case Sandbox::Outcome::out_of_time:
-      call.batch().fail_script_timeout();
     case Sandbox::Outcome::out_of_memory:
       fail_script_limit("needed more than " + std::to_string(sandbox_.bytes_max()) +
                         " bytes of memory (redis.script_memory_max)");

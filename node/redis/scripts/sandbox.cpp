@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ctime>
 #include <stdexcept>
+#include <utility>
 
 #include "redis/protocol/c_locale.h"
 
@@ -50,15 +51,18 @@ Sandbox& Sandbox::of(lua_State* lua) {
   return *static_cast<Sandbox*>(sandbox);
 }
 
-Sandbox::Outcome Sandbox::run(std::chrono::nanoseconds time, const Body& body) {
+Sandbox::Outcome Sandbox::run(const Check& check, const Body& body) {
   struct Restorer {
     Heap& heap;
     ~Restorer() { heap.restore(); }
   };
   const Restorer restorer{heap_};
-  deadline_ = coarse_time() + time;
+  check_ = &check;
   adapt_hook();
-  return enter(body);
+  const Outcome outcome = passes_check() ? enter(body) : Outcome::failed;
+  check_ = nullptr;
+  if (interruption_) std::rethrow_exception(std::exchange(interruption_, {}));
+  return outcome;
 }
 
 Sandbox::Outcome Sandbox::enter(const Body& body) {
@@ -75,7 +79,16 @@ void Sandbox::stop(Outcome outcome) {
 
 void Sandbox::check_time() {
   steps_ = 0;
-  if (coarse_time() >= deadline_) stop(Outcome::out_of_time);
+  if (coarse_time() >= deadline_ && !passes_check()) stop(Outcome::failed);
+}
+
+bool Sandbox::passes_check() noexcept try {
+  const std::chrono::nanoseconds time = (*check_)();
+  deadline_ = coarse_time() + time;
+  return true;
+} catch (...) {
+  interruption_ = std::current_exception();
+  return false;
 }
 
 void* Sandbox::allocate(void* sandbox, void* block, std::size_t old_size, std::size_t size) {

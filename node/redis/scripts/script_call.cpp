@@ -79,7 +79,7 @@ std::optional<bool> ScriptCall::is_allowed() const {
   const std::ptrdiff_t size = std::ssize(words);
   for (std::ptrdiff_t i = first; i < size && i <= (last < 0 ? size + last : last); i += step) {
     const Name key(words[static_cast<std::size_t>(i)]);
-    if (!caller->reaches(path_of_key(key.name(), Type::map))) return false;
+    if (!caller->reaches(path_of_key(key.name()))) return false;
   }
   return true;
 }

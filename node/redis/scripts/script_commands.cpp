@@ -57,13 +57,23 @@ bool take_shebang(std::string_view& source) {
   return is_read_only;
 }
 
+// Such a script is exclusive even when it decides not to write, as a failing unlock does.
+bool names_writes(std::string_view source) {
+  for (std::string_view text; !(text = take_word(source, "'\"")).empty();) {
+    const Command* command = find_command(text);
+    if (command != nullptr && command->access == Access::write) return true;
+  }
+  return false;
+}
+
 const Script& load_script(Call& call, std::string_view source) {
-  call.batch().script_time_left();  // hashing counts as well
+  call.batch().check_script();  // hashing counts as well
   ScriptCache& cache = call.batch().instance().script_cache;
   std::string sha = sha1_of(source);
   if (const Script* cached = cache.find(sha); cached != nullptr) return *cached;
   const bool is_read_only = take_shebang(source);
-  return cache.add({std::move(sha), interpreter_of(call).compile(call, source), is_read_only});
+  return cache.add({std::move(sha), interpreter_of(call).compile(call, source), is_read_only,
+                    names_writes(source)});
 }
 
 const Script* find_script(const Call& call, std::size_t argument) {
@@ -79,8 +89,9 @@ void evaluate(Call& call) {
   if (key_count < 0) fail("ERR Number of keys can't be negative");
   const Script* script = BySha ? find_script(call, 1) : &load_script(call, call[1]);
   if (script == nullptr) fail("NOSCRIPT No matching script. Please use EVAL.");
-  interpreter_of(call).run(call, *script, static_cast<std::size_t>(key_count),
-                           IsReadOnly || script->is_read_only);
+  const bool is_read_only = IsReadOnly || script->is_read_only;
+  if (script->names_writes && !is_read_only) call.require_ownership();
+  interpreter_of(call).run(call, *script, static_cast<std::size_t>(key_count), is_read_only);
 }
 
 void flush_scripts(Call& call) {
@@ -104,7 +115,7 @@ void script_command(Call& call) {
   } else if (call.is(1, "flush")) {
     flush_scripts(call);
   } else if (call.is(1, "kill") && call.size() == 2) {
-    fail("NOTBUSY No scripts in execution right now.");  // no command runs while a script does
+    fail("NOTBUSY No scripts in execution right now.");  // else see sessions/admission.cpp
   } else {
     call.fail_subcommand("EXISTS, FLUSH, KILL and LOAD");
   }

@@ -24,6 +24,7 @@ class Admission {
   bool admit() {
     try {
       check_request();
+      if (instance_.busy_script.is_running() && !runs_beside_script()) return kill_script();
       check_loading();
       if (client_.multi && !has(controls_multi)) return enqueue();
     } catch (const CommandError& refusal) {
@@ -71,6 +72,23 @@ class Admission {
     for (const Database& database : instance_.databases) {
       instance_.check_access(client_, database, command_->access);
     }
+  }
+
+  // These do not use the node.
+  bool runs_beside_script() const {
+    const std::string_view name = command_->name;
+    return has(before_auth) || name == "multi" || name == "discard" || name == "unwatch";
+  }
+
+  // Fails unless the request is SCRIPT KILL. Some clients compare the beginning of the message.
+  bool kill_script() {
+    if (command_->name != "script" || words_.size() != 2 || !Arguments(words_).is(1, "kill") ||
+        client_.multi) {
+      fail("BUSY Redis is busy running a script. You can only call SCRIPT KILL.");
+    }
+    instance_.busy_script.kill(client_);
+    add({.reply = "+OK\r\n"});
+    return false;
   }
 
   // As in Redis, PING fails too, so that health checks notice.

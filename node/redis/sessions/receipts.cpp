@@ -6,7 +6,7 @@
 namespace rejoin::node::redis {
 namespace {
 
-Task<> wait_on_peers(const Instance& instance, Connection& connection, const Space& space,
+Task<> wait_on_peers(Instance& instance, Connection& connection, const Space& space,
                      const WaitCondition& condition, Deadline deadline) {
   std::atomic<bool> has_ended = false;
   const Subscription waiting = space.async_wait(condition, [&](bool) {
@@ -15,7 +15,7 @@ Task<> wait_on_peers(const Instance& instance, Connection& connection, const Spa
   });
   while (!has_ended && steady_now() < deadline && !connection.has_input_ended() &&
          !connection.is_closed() && !instance.is_draining) {
-    co_await connection.next_event(deadline);
+    co_await instance.busy_script.next_event(connection, deadline);
   }
   co_return {};
 }

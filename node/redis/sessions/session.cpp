@@ -33,9 +33,9 @@ void add_key_paths(const Command& command, std::span<const Word> words, std::vec
   }
   const std::ptrdiff_t end = last < 0 ? size + last + 1 : std::min<std::ptrdiff_t>(last + 1, size);
   for (std::ptrdiff_t i = first; first > 0 && i < end; i += step) {
-    if (paths.size() >= prefetched_keys_max * stored_types.size()) return;
+    if (paths.size() >= prefetched_keys_max) return;
     const Name key(words[static_cast<std::size_t>(i)]);
-    for (const StoredType& type : stored_types) paths.push_back(path_of_key(key.name(), type.cell));
+    paths.push_back(path_of_key(key.name()));
   }
 }
 
@@ -64,7 +64,7 @@ class Session {
 
   Task<> serve() {
     while (!is_over()) {
-      if (!client_.has_jobs() && has_input()) {
+      if (!client_.has_jobs() && has_input() && !busy_.is_running()) {
         const FillState state = instance_.fill_state(client_.database->name, FillClient::remote);
         if (state == FillState::waiting && !instance_.is_draining) {
           co_await connection_.next_event(steady_now() + fill_check_interval);
@@ -160,6 +160,8 @@ class Session {
   // ---- Jobs ----
 
   Task<> run_jobs() {
+    // What a busy script has admitted runs beside it. The reply to SCRIPT KILL follows its end.
+    const bool runs_beside_script = busy_.is_running() && !busy_.is_killed();
     if (is_larger_than_memory(*client_.job().database)) co_await prefetch();
     while (client_.has_jobs() && !is_over()) {
       if (client_.is_paused) {
@@ -167,6 +169,7 @@ class Session {
         co_await connection_.next_event(no_deadline);
         if (std::exchange(client_.has_run_slow_script, false)) co_await rest();
       }
+      if (busy_.is_running() && !runs_beside_script) co_await busy_.wait_for_end(connection_);
       if (!std::exchange(client_.is_paused, false) && client_.access == Access::write &&
           !client_.job().is_alone) {
         instance_.executor.submit(handle_);
@@ -202,7 +205,8 @@ class Session {
     while ((client_.holds > 0 || client_.blocked) && !is_over()) {
       if (client_.holds > 0) {
         durable_by = std::min(durable_by, steady_now() + instance_.options.acknowledge_within);
-        co_await connection_.next_event(durable_by);
+        const bool was_busy = co_await busy_.next_event(connection_, durable_by);
+        if (was_busy) durable_by = no_deadline;  // the time of a script does not count
         // An error reply would claim that the write has failed, but its outcome is unknown.
         client_.is_dropped |= client_.holds > 0 && steady_now() >= durable_by;
         continue;
@@ -214,10 +218,15 @@ class Session {
       if (connection_.has_input_ended() || instance_.is_draining) {
         client_.is_dropped = true;
         co_await connection_.flush(farewell_timeout);
+        co_await busy_.wait_for_end(connection_);
       } else if (blocked.is_interrupted || steady_now() >= blocked.deadline) {
         end_blocking(blocked.ends_with_error);
+      } else if (steady_now() >= client_.retries_pop_at) {
+        client_.retries_pop_at = no_deadline;
+        std::ranges::copy(blocked.on.keys, std::back_inserter(client_.job().database->ready_keys));
+        instance_.executor.schedule_turn();
       } else {
-        co_await connection_.next_event(blocked.deadline);
+        co_await busy_.next_event(connection_, std::min(blocked.deadline, client_.retries_pop_at));
       }
     }
     co_return {};
@@ -280,6 +289,7 @@ class Session {
   }
 
   Instance& instance_;
+  BusyScript& busy_ = instance_.busy_script;
   Connection& connection_;
   const ClientPtr handle_ = std::make_shared<Client>();
   Client& client_;

@@ -207,6 +207,9 @@ struct CoreOptions {
   // The keys of the configuration, including this node's own. A hub lists those of hubs for its
   // devices. The core checks none.
   PublicKeys public_keys = {};
+
+  // An owner that does not pass a space on within this time counts as unreachable.
+  std::chrono::microseconds ownership_wait = defaults::exclusive_wait;
 };
 
 struct Send {
@@ -562,6 +565,21 @@ class Core {
   HistorySources history_sources(const std::string& space) const;
   // The spaces that a connected device may write. Empty for any other peer.
   std::vector<std::string> spaces_written_by(const std::string& device) const;
+
+  // ---- Ownership (docs/internals/ownership.md) ----
+
+  // Obtains the ownership of the space, and keeps it here while the result exists. Call end_turn()
+  // after destroying that.
+  Result<SpacePin> want_ownership(const std::string& space, Now now);
+  void end_turn(const std::string& space, Now now);
+  // Succeeds if this node may make exclusive writes. After want_ownership(): nothing until a
+  // `progress` notice, and `busy` if the owner is unreachable.
+  std::optional<Status> owns(const std::string& space) const;
+  Status reclaim_ownership(const std::string& space, Now now);  // unless the owner is running
+  void count_nonexclusive(std::size_t writes);
+  // About the node that writes to an awake space under this id.
+  bool may_reach(const std::string& space, const ReplicaId& writer) const;
+  bool may_be_device(const std::string& space, const ReplicaId& writer) const;  // false on one
 
   // ---- Attachments ----
 

@@ -46,6 +46,7 @@ class Lease {
   // If these are false, Core::lend() renews the lease, or returns the reason for refusing writes.
   bool permits_reads() const;
   bool permits_writes(Now now) const;
+  bool is_owner() const { return is_owner_; }  // Core::owns(), if writes are permitted
 
   // Call it before a read loads cells, which it does with exclusive access (ReadGate).
   void begin_read() { cache_->loaded_bytes = 0; }
@@ -77,6 +78,7 @@ class Lease {
   std::atomic<bool>* is_used_ = nullptr;
   std::shared_ptr<const Terms> terms_;
   bool is_writable_ = false;
+  bool is_owner_ = false;
   HybridClock clock_;
 
   bool is_paging_ = false;

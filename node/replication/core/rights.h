@@ -18,9 +18,16 @@
 #include "core/core.h"
 #include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
+#include "rejoin/crdt/types/map.h"
 #include "rejoin/node/counter_path.h"
 
 namespace rejoin::node {
+
+// `counter` has passed check_counter_path(). `Map` is a MapView or a MapRef.
+template <class Map>
+auto counter_at(Map root, const Path& counter) {
+  return root.at(counter.parent()).bounded_counter(counter.steps().back().key.as_string());
+}
 
 // Transfers rights to who asks for them, as far as there are more than this node keeps. What is
 // given is one event a counter, and where nothing can be given nothing is written. It asks nobody
@@ -30,7 +37,6 @@ class RightsAnswers {
   // From now on requests for rights of this counter are answered; again: with another `keep`.
   // `invalid_argument` when `keep` is negative; errors of check_counter_path().
   Status add(const std::string& space, const AnswerRule& rule);
-  void remove(const std::string& space, const Path& counter);
   bool has(const std::string& space, const Path& counter) const {
     const auto found = spaces_.find(space);
     return found != spaces_.end() && found->second.rules.contains(counter);
@@ -79,6 +85,7 @@ class PatientDecrement {
   struct Options {
     std::chrono::microseconds ask_again_after = std::chrono::milliseconds(500);
     std::chrono::microseconds ask_again_after_max = std::chrono::seconds(8);
+    std::function<bool(const ReplicaId& holder)> may_reach = {};  // others are asked last
   };
   PatientDecrement(Path counter, std::int64_t amount, Options options);
   PatientDecrement(Path counter, std::int64_t amount)
@@ -99,9 +106,17 @@ class PatientDecrement {
   // At the deadline: decrements if that is possible now. Otherwise takes the request back, and the
   // error, `timeout`, says how many rights are here, who holds more, and who was asked.
   Result<Committed> give_up(const Commit& commit);
+  // Instead of these: only obtains the rights. It fails with `out_of_range` as soon as there are
+  // too few in all or, retryably, within reach.
+  std::optional<Status> fetch(const Document& document, std::chrono::microseconds now, bool is_late,
+                              const Commit& commit);
 
  private:
   Result<Committed> decrement(const Commit& commit) const;
+  Status ask(const BoundedCounterView& counter, std::chrono::microseconds now, const Commit& commit);
+  bool may_reach(const ReplicaId& holder) const {
+    return !options_.may_reach || options_.may_reach(holder);
+  }
   std::optional<ReplicaId> next_holder(const BoundedCounterView& counter) const;
 
   Path counter_;

@@ -134,7 +134,9 @@ struct Core::Impl {
                     {catalog, driver, hellos, devices, members, neighbours, opener, peers, sender}};
   HubSettings hub_settings{context, {hellos, devices, members, neighbours, peers}};
   Recovery recovery{context, {catalog, devices, members, peers, succession, restore_wait}};
-  Departure departure{context, {catalog, dormancy, dormant, members, membership, peers, search}};
+  Seats seats{context, {catalog, dormant, driver, members, membership, peers}};
+  Departure departure{context,
+                      {catalog, dormancy, dormant, members, membership, peers, search, seats}};
 
   // Routing
   EffectRouter router{{catalog, debt_ledger, driver, gossip, held, links, local_held, log,
@@ -146,7 +148,7 @@ struct Core::Impl {
   Scheduler scheduler{context,
                       {absences,     agenda,     catalog,  devices,  dormancy,   driver,     gossip,
                        hub_settings, links,      log,      members,  membership, neighbours, peers,
-                       rare,         recovery,   registry, removals, router,     search,     sender,
+                       rare,         recovery,   registry, removals, router,     search,     seats, sender,
                        slots,        succession, uplink,   walk}};
 };
 

@@ -5,6 +5,7 @@
 #include "common/overloaded.h"
 #include "replica/currency.h"
 #include "replica/held_count.h"
+#include "replica/ownership.h"
 
 namespace rejoin::node {
 
@@ -28,6 +29,7 @@ void EffectRouter::route(OpenSpace& space, const cluster_effect::Any& effect) {
           },
           [&](const DevicesChanged&) { uses_.registry.on_changed(); },
           [&](const ReviewWriter&) { uses_.succession.review(space); },
+          [&](const ReviewOwner&) { uses_.driver.run(space, ownership::review); },
           [&](const LineageLost& lost) { uses_.succession.start_new_lineage(lost.reason, &space); },
           [&](const ClaimsConfirmed& by) {
             uses_.succession.confirm(uses_.peers.at(by.peer), by.durable);

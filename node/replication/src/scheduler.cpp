@@ -60,6 +60,7 @@ void Scheduler::tick() {
   tick_links();
   if (uses_.devices.review_at <= now()) uses_.registry.tick();
   if (uses_.recovery.deadline() <= now()) uses_.recovery.tick();
+  if (uses_.members.return_seats_at <= now()) uses_.seats.tick();
   tick_spaces();
   if (uses_.dormancy.deadline() > now()) return;
   uses_.dormancy.tick();
@@ -139,10 +140,10 @@ void Scheduler::resume(OpenSpace& space) {
 }
 
 Micros Scheduler::deadline() const {
-  Micros earliest =
-      std::min({uses_.log.deadline(), uses_.members.review_at, uses_.devices.review_at,
-                uses_.agenda.deadline(), uses_.succession.deadline(), uses_.removals.deadline(),
-                uses_.dormancy.deadline(), uses_.recovery.deadline()});
+  Micros earliest = std::min(
+      {uses_.log.deadline(), uses_.members.review_at, uses_.devices.review_at,
+       uses_.agenda.deadline(), uses_.succession.deadline(), uses_.removals.deadline(),
+       uses_.dormancy.deadline(), uses_.recovery.deadline(), uses_.members.return_seats_at});
   for (const Peer& peer : uses_.peers.all())
     earliest = std::min(earliest, uses_.links.deadline(peer));
   order_devices();

@@ -10,6 +10,7 @@
 #include "cluster/hub_settings.h"
 #include "cluster/neighbour_search.h"
 #include "cluster/recovery.h"
+#include "cluster/seats.h"
 #include "cluster/uplink.h"
 #include "effect_router.h"
 
@@ -38,6 +39,7 @@ class Scheduler : Part {
     Removals& removals;
     EffectRouter& router;
     NeighbourSearch& search;
+    Seats& seats;
     Sender& sender;
     TransferSlots& slots;
     Succession& succession;

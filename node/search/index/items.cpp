@@ -240,41 +240,37 @@ MapView map_at(const Document& document, std::span<const std::string> names) {
   return map;
 }
 
-// Of several children with one name, this is the one that JSON shows.
 std::optional<ItemView> ItemView::child(const MapView& map, std::string_view name) {
-  for (std::uint8_t number = 1; is_known_type(number); ++number) {
-    const auto type = static_cast<Type>(number);
-    if (!map.contains(name, type)) continue;
-    switch (type) {
-      case Type::map:
-        return ItemView(Cell{map.map(name), map.map(name)});
-      case Type::list:
-        return ItemView(Cell{map.list(name)});
-      case Type::log:
-        return ItemView(Cell{map.log(name)});
-      case Type::text:
-        return ItemView(Cell{map.text(name)});
-      case Type::tree:
-        return ItemView(Cell{map.tree(name)});
-      case Type::sorted_set:
-        return ItemView(Cell{map.sorted_set(name)});
-      case Type::counter:
-        return ItemView(Cell{map.counter(name)});
-      case Type::bounded_counter:
-        return ItemView(Cell{map.bounded_counter(name)});
-      case Type::set:
-      case Type::remove_wins_set:
-        return ItemView(Cell{map.set(name, type)});
-      case Type::enable_flag:
-      case Type::disable_flag:
-        return ItemView(Cell{map.flag(name, type)});
-      case Type::multi_register:
-        return ItemView(Cell{map.reg(name, type)});
-      default:
-        return ItemView(map.reg(name, type).get().value_or(Value()));
-    }
+  const std::optional<Type> found = map.type_of(name);
+  if (!found) return std::nullopt;
+  switch (const Type type = *found) {
+    case Type::map:
+      return ItemView(Cell{map.map(name), map.map(name)});
+    case Type::list:
+      return ItemView(Cell{map.list(name)});
+    case Type::log:
+      return ItemView(Cell{map.log(name)});
+    case Type::text:
+      return ItemView(Cell{map.text(name)});
+    case Type::tree:
+      return ItemView(Cell{map.tree(name)});
+    case Type::sorted_set:
+      return ItemView(Cell{map.sorted_set(name)});
+    case Type::counter:
+      return ItemView(Cell{map.counter(name)});
+    case Type::bounded_counter:
+      return ItemView(Cell{map.bounded_counter(name)});
+    case Type::set:
+    case Type::remove_wins_set:
+      return ItemView(Cell{map.set(name, type)});
+    case Type::enable_flag:
+    case Type::disable_flag:
+      return ItemView(Cell{map.flag(name, type)});
+    case Type::multi_register:
+      return ItemView(Cell{map.reg(name, type)});
+    default:
+      return ItemView(map.reg(name, type).get().value_or(Value()));
   }
-  return std::nullopt;
 }
 
 ItemView ItemView::element(const ListView& list, std::size_t position, Value value) {

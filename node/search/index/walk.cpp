@@ -96,10 +96,7 @@ void Walk::list_children(const Document& document, Level& level) const {
   level.has_more = children.size() == page;
   if (level.has_more) level.from = children.back().name + '\0';
   for (Child& child : children) {
-    const bool is_repeated = !level.names.empty() && level.names.back() == child.name;
-    if (!is_repeated && layout_.matches(depth, child.name)) {
-      level.names.push_back(std::move(child.name));
-    }
+    if (layout_.matches(depth, child.name)) level.names.push_back(std::move(child.name));
   }
 }
 

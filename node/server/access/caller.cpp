@@ -37,9 +37,7 @@ bool Caller::reaches(const Path& path) const {
 bool Caller::reaches_erased(const Written& write) const {
   if (reaches(write.path)) return true;
   for (const Path& allowed : paths_) {
-    for (std::uint8_t type = 1; is_known_type(type); ++type) {
-      const Path typed =
-          allowed.parent().child(static_cast<Type>(type), allowed.steps().back().key);
+    for (const Path& typed : with_every_type(allowed)) {
       if (std::ranges::count(write.places, place_hash(typed)) > 0) return true;
     }
   }

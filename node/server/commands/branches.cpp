@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "rejoin/crdt/json.h"
 #include "server/commands/command.h"
 #include "server/commands/history.h"
 
@@ -21,6 +22,8 @@ json conflict_json(const history::Conflict& conflict, const WriterNames& names) 
   json writes = json::array();
   for (const history::Conflict::Rival& rival : conflict.rivals) {
     json write = write_json(rival.write);
+    if (!rival.array.empty()) write["value"] = json::array();
+    for (const Value& element : rival.array) write["value"].push_back(value_to_json(element));
     write.update(event_json(rival.by->event));
     write["node"] = node_json(names, *rival.by->event);
     write["outcome"] = history::name_of(rival.outcome);
@@ -52,24 +55,24 @@ json fork_json(const history::SeenEvents& events, const Path& place, const Write
 }
 
 Response list_branches(Request& request) {
-  return query_history(
-      request, [&request, place = request.place(), limit = request.limit()](SpaceHistory& past) {
-        const bool has_gaps = !require(past.missing()).empty();
-        const history::LastEvents last = require(past.last_events(place, limit));
-        history::SeenEvents events;
-        for (const history::SeenEvent& one : last.events) events.push_back(&one);
-        const WriterNames names = request.space().writer_names();
-        json forks = json::array();
-        for (const history::Fork& fork : history::forks_in(events)) {
-          forks.push_back(
-              fork_json({events.data() + fork.begin, events.data() + fork.end}, place, names));
-        }
-        std::reverse(forks.begin(), forks.end());
-        return json{{"forks", std::move(forks)},
-                    {"looked_at", last.looked_at},
-                    {"more", last.more},
-                    {"missing", has_gaps}};
-      });
+  return query_history(request, [&request, place = request.fields.path(),
+                                 limit = request.limit()](SpaceHistory& past) {
+    const bool has_gaps = !require(past.missing()).empty();
+    const history::LastEvents last = require(past.last_events(place, limit));
+    history::SeenEvents events;
+    for (const history::SeenEvent& one : last.events) events.push_back(&one);
+    const WriterNames names = request.space().writer_names();
+    json forks = json::array();
+    for (const history::Fork& fork : history::forks_in(events)) {
+      forks.push_back(
+          fork_json({events.data() + fork.begin, events.data() + fork.end}, place, names));
+    }
+    std::reverse(forks.begin(), forks.end());
+    return json{{"forks", std::move(forks)},
+                {"looked_at", last.looked_at},
+                {"more", last.more},
+                {"missing", has_gaps}};
+  });
 }
 
 // The writers of the most recent events at these places or, without a history, of their content.
@@ -81,8 +84,8 @@ std::set<ReplicaId> writers_at(const Space& space, const std::vector<Path>& plac
   space.read([&](const Document& document) {
     all_writers = document.clock_with_retired().size();
     if (past) return;
-    for (const Path& place : places) {
-      for (const Origin& origin : document.origins(place)) writers.insert(origin.first.replica);
+    for (const Origin& origin : document.origins(places.front())) {
+      writers.insert(origin.first.replica);
     }
   });
   if (!past) return writers;

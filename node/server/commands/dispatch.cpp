@@ -84,11 +84,11 @@ Task<> load_places(const Command& command, const json& request, Request& running
   std::vector<Path> paths;
   ClientSession& session = running.session;
   if (!session.is_large) {
-    paths = typed_places(command, request);
+    paths = places_to_load(command, request);
     if (paths.empty() || running.space().try_load(paths)) co_return {};
   }
   const auto load = [&] {
-    return running.space().load(paths.empty() ? typed_places(command, request) : paths).ok();
+    return running.space().load(paths.empty() ? places_to_load(command, request) : paths).ok();
   };
   co_await session.connection.on_pool(load);
   co_return {};

@@ -27,7 +27,7 @@ json step_json(const Feed::Step& step, const NamedPath& named) {
               {"last", missing->last}}}};
   }
   json writes = json::array();
-  for (const Written& write : writes_of(*step.event)) {
+  for (const Written& write : as_values(writes_of(*step.event))) {
     const bool removes_path =
         write.kind == Written::Kind::remove_below && named.path().starts_with(write.path);
     if (is_hidden(write.path.steps()) || !(removes_path || named.covers(write.path))) continue;

@@ -1,7 +1,9 @@
 // Commands that show earlier states, and the events that led to the present one.
 #include "server/commands/history.h"
 
+#include "host/names.h"
 #include "rejoin/crdt/json.h"
+#include "rejoin/crdt/superseded.h"
 #include "rejoin/node/utc_time.h"
 #include "server/commands/command.h"
 
@@ -73,7 +75,7 @@ json list_events(Request& request, SpaceHistory& history) {
   const std::string& until = request.fields.text("until");
   if (!until.empty()) query.until = version_of(request.space(), history, until);
   json response{{"events", json::array()}};
-  for (const PastEvent& entry : require(history.history(request.place(), query))) {
+  for (const PastEvent& entry : require(history.history(request.fields.path(), query))) {
     json& event = response["events"].emplace_back(event_json(entry.event));
     if (const auto undoing = undoing_of(*entry.event)) {
       event[undoing->undoes ? "undoes" : "redoes"] = undoing->event.full_name();
@@ -84,30 +86,56 @@ json list_events(Request& request, SpaceHistory& history) {
   return response;
 }
 
-json list_reasons(Request& request, SpaceHistory& history) {
-  const Path path = request.place();
-  const auto start = history.start();
-  json response;
-  for (const Reason& reason : require(history.why(path)))
-    response["reasons"].push_back(reason_json(reason, start));
-  if (response.is_null()) {
+// `history` is null if the space keeps none.
+json explain_value(Request& request, const SpaceHistory* history) {
+  const Path path = request.fields.path();
+  std::vector<Reason> reasons;
+  std::vector<Superseded> superseded;
+  request.space().read([&](const Document& now) {
+    superseded = superseded_values(now, path);
+    if (history != nullptr) return;
+    for (Origin& origin : now.origins(path))
+      reasons.push_back({std::move(origin), nullptr, {}, {}});
+  });
+  if (history != nullptr) reasons = require(history->why(path));
+  if (reasons.empty()) {
     refuse(ErrorCode::not_found,
            "nothing exists at this path now; `history` shows earlier values and who removed them",
-           path.to_string());
+           request.fields.text("path"));
+  }
+  const auto start = history != nullptr ? history->start() : std::nullopt;
+  json response{{"history", history != nullptr}, {"superseded", json::array()}};
+  for (const Reason& reason : reasons) response["reasons"].push_back(reason_json(reason, start));
+  const auto nodes = request.space().writer_names();
+  for (const Superseded& lost : superseded) {
+    json& one = response["superseded"].emplace_back(json{
+        {"path", lost.path.to_string()}, {"json", require(parse_json(lost.json))}, {"by", {}}});
+    if (!lost.write) continue;
+    one["time_ms"] = lost.time.millis();
+    if (const auto node = nodes.find(lost.write->replica); node != nodes.end()) {
+      one["node"] = node->second;
+    }
+    if (history != nullptr) one["by"] = event_json(require(history->event(*lost.write)));
   }
   if (start) response["begins_ms"] = start->time.millis();
   return response;
 }
 
+json list_reasons(Request& request, SpaceHistory& history) {
+  return explain_value(request, &history);
+}
+json list_reasons_from_state(Request& request) { return explain_value(request, nullptr); }
+
 json value_at_version(Request& request, SpaceHistory& history) {
-  const Path path = request.place();
+  const Path path = request.fields.path();
   const Clock version = version_of(request.space(), history, request.fields.text("version"));
-  return {{"json", require(to_json(require(history.at(version, path)), path))},
+  const Document then = require(history.at(version, path));
+  return {{"json", require(to_json(then, find_named(then, path).value_or(path)))},
           {"token", request.token_of(version)}};
 }
 
 json compare_versions(Request& request, SpaceHistory& history) {
-  const Path path = request.place();
+  const Path path = request.fields.path();
   const Document from =
       require(history.at(version_of(request.space(), history, request.fields.text("from")), path));
   const Document to =
@@ -132,6 +160,12 @@ Response at_versions(Request& request) {
   co_return co_await query_history(request, std::bind_front(query, std::ref(request)));
 }
 
+Response explain(Request& request) {
+  const bool has_history = request.space().open_history().ok();
+  return has_history ? at_versions<list_reasons>(request)
+                     : blocking<list_reasons_from_state>(request);
+}
+
 }  // namespace
 
 std::vector<Command> history_commands() {
@@ -140,12 +174,14 @@ std::vector<Command> history_commands() {
       {"history", Needs::read, "List the events that wrote to a path, newest first",
        path + limit + "until: version = '', " + timeout,
        "events: [past_event], begins_ms?: integer", at_versions<list_events>},
-      {"why", Needs::read, "Show the events that produced a value", path,
+      {"why", Needs::read, "Show the writes that produced a value, and those that it superseded",
+       path,
        "reasons: [{path: path, value: value, by: commit | null, left?: boolean, at?: integer, "
        "count?: integer, "
        "values?: [value], overwrote?: [{by: commit | null, left?: boolean, value?: value}]}], "
-       "begins_ms?: integer",
-       at_versions<list_reasons>},
+       "superseded: [{path: path, json: json, by: commit | null, node?: text, time_ms?: integer}], "
+       "history: boolean, begins_ms?: integer",
+       explain},
       {"at", Needs::read, "Return the value of a path at an earlier version",
        path + "version: version, " + timeout, "json: json, token: token",
        at_versions<value_at_version>},

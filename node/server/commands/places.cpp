@@ -1,10 +1,7 @@
 #include "server/commands/places.h"
 
-#include <algorithm>
-#include <iterator>
 #include <utility>
 
-#include "base/named_path.h"
 #include "rejoin/crdt/agent/session.h"
 
 namespace rejoin::node {
@@ -12,17 +9,11 @@ namespace {
 
 using nlohmann::json;
 
-struct Place {
-  Path path = {};
-  const std::string* text = nullptr;  // if the request has it as a path
-};
-using PlaceVisitor = std::function<void(const Place&)>;
+using PlaceVisitor = std::function<void(const Path&)>;
 
-Place path_or_everything(const json& text) {
+Path path_or_everything(const json& text) {
   if (!text.is_string()) return {};
-  const auto& written = text.get_ref<const std::string&>();
-  auto path = Path::parse(written);
-  return path ? Place{*std::move(path), &written} : Place();
+  return Path::parse(text.get_ref<const std::string&>()).value_or(Path());
 }
 
 void visit_queries(const json& queries, const PlaceVisitor& visit) {
@@ -43,7 +34,7 @@ void visit_operations(const json& operations, const PlaceVisitor& visit) {
       visit_operations(member_of(operation, "else"), visit);
       continue;
     }
-    if (session.is_string()) visit({agent::session_path(session.get_ref<const std::string&>())});
+    if (session.is_string()) visit(agent::session_path(session.get_ref<const std::string&>()));
     if (!session.is_string() || operation.contains("path")) {
       visit(path_or_everything(member_of(operation, "path")));
     }
@@ -71,23 +62,22 @@ void visit_request(const Command& command, const json& request, const PlaceVisit
     }
     is_told = true;
   }
-  if (!is_told) visit(Place());
+  if (!is_told) visit(Path());
 }
 
 }  // namespace
 
 void for_each_place(const Command& command, const json& request,
                     const std::function<void(const Path&)>& visit) {
-  visit_request(command, request, [&](const Place& place) { visit(place.path); });
+  visit_request(command, request, visit);
 }
 
-std::vector<Path> typed_places(const Command& command, const json& request) {
+std::vector<Path> places_to_load(const Command& command, const json& request) {
   std::vector<Path> paths;
   Path previous;
-  visit_request(command, request, [&](const Place& place) {
-    if (place.path.is_root() || place.path == std::exchange(previous, place.path)) return;
-    const auto named = place.text ? NamedPath::parse(*place.text) : NamedPath(place.path);
-    if (named) std::ranges::move(named->places(), std::back_inserter(paths));
+  visit_request(command, request, [&](const Path& place) {
+    if (place.is_root() || place == std::exchange(previous, place)) return;
+    paths.push_back(place);
   });
   return paths;
 }

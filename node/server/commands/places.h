@@ -12,7 +12,7 @@ namespace rejoin::node {
 // below. The root stands for all that cannot be told.
 void for_each_place(const Command& command, const nlohmann::json& request,
                     const std::function<void(const Path&)>& visit);
-// The same with types: a path whose last step has none yields one for each type.
-std::vector<Path> typed_places(const Command& command, const nlohmann::json& request);
+// The same, without the root and without repetitions.
+std::vector<Path> places_to_load(const Command& command, const nlohmann::json& request);
 
 }  // namespace rejoin::node

@@ -53,11 +53,11 @@ Response list_children(Request& request) {
       return children_from(map, prefix, after ? *after + '\0' : "", children_max + 1);
     });
   };
-  const std::vector<Child> children = co_await request.session.use_space(list);
+  std::vector<Child> children = co_await request.session.use_space(list);
   const bool more = children.size() > children_max;
+  if (more) children.pop_back();
   json all = json::array();
   for (const auto& [name, type] : children) {
-    if (more && name == children[children_max].name) break;  // those of one name stay together
     all.push_back({{"name", name}, {"type", to_string(type)}});
   }
   json response{{"children", std::move(all)}, {"more", more}};

@@ -85,6 +85,12 @@ Response reclaim_rights(Request& request) {
   co_return response;
 }
 
+json reclaim_ownership(Request& request) {
+  require(request.space().reclaim_ownership());
+  request.succeed_when_durable(request.space());
+  return {};
+}
+
 }  // namespace
 
 std::vector<Command> recovery_commands() {
@@ -99,6 +105,9 @@ std::vector<Command> recovery_commands() {
        "Take the escrow rights of a node that is gone, at the risk of overspending",
        "space: text, path: path, holder: text, " + commit, committed + "reclaimed: integer",
        reclaim_rights},
+      {"reclaim_ownership", Needs::everything,
+       "Take a space from an owner that is gone, at the risk of repeating its exclusive writes",
+       "space: text", "", blocking<reclaim_ownership>},
   };
 }
 

@@ -2,7 +2,7 @@
 #include "config/history_bounds.h"
 #include "server/commands/command.h"
 #include "server/commands/commit.h"
-#include "server/operations/guarded_write.h"
+#include "server/commands/coordinated_write.h"
 #include "server/state/space_wait.h"
 
 namespace rejoin::node {
@@ -78,22 +78,28 @@ Response apply_request(Request& request) {
   RequestedCommit commit(request);
   if (fields.has("after")) co_await request.wait_for_after();
 
-  const auto transact = [&] {
+  const auto write_defaults = [&] {
     write.start_over();
-    return require(defaults ? request.space().write_defaults(std::ref(write))
-                            : request.space().transact_buffered(commit.options(), std::ref(write)));
+    return require(request.space().write_defaults(std::ref(write)));
   };
   ClientSession& session = request.session;
-  const Receipt receipt = co_await session.use_space(transact);
+  CoordinatedCommit done;
+  if (defaults) {
+    done.receipt = co_await session.use_space(write_defaults);
+  } else {
+    done = co_await commit_coordinated(request, commit.options(), write);
+  }
+  const Receipt& receipt = done.receipt;
   session.server.flush_after_turn(session.connection, request.space());
   json response;
   if (write.unmet) {
     response["error"] = error_json(make_error(
         ErrorCode::busy, "a condition does not hold; nothing was written", *write.unmet));
     response["error"]["code"] = "conflict";
-    co_return response;
+  } else {
+    response = co_await commit.respond(receipt);
   }
-  response = co_await commit.respond(receipt);
+  if (done.is_exclusive) response["exclusive"] = *done.is_exclusive;
   for (OperationResult& result : write.done.results)
     response["results"].push_back(std::move(result.value));
   if (write.is_repeated) {
@@ -113,23 +119,9 @@ Response wait_for_receipt(Request& request) {
 }
 
 Response erase_path(Request& request) {
-  const NamedPath named = request.fields.named_path();
+  const Path path = request.fields.path();
   RequestedCommit commit(request);
-  std::optional<Path> path = named.path();
-  if (!named.is_typed()) request.space().read([&](const Document& now) { path = named.find(now); });
-  if (!path) {
-    refuse(ErrorCode::invalid_argument,
-           "nothing exists at this path now; to erase a removed value, specify its type, as in "
-           "/a/register:b or /a/map:b",
-           named.text());
-  }
-  Space::Erase erased = require(request.space().erase(*path, commit.options()));
-  // An untyped name also stands for the values of other types that it hides.
-  for (const Path& other : named.is_typed() ? std::vector<Path>() : named.places()) {
-    bool exists = false;
-    request.space().read([&](const Document& now) { exists = now.exists(other); });
-    if (exists) erased.receipt = require(request.space().erase(other, commit.options())).receipt;
-  }
+  const Space::Erase erased = require(request.space().erase(path, commit.options()));
   json response = co_await commit.respond(erased.receipt);
   response["erasure"] = erased.id;
   co_return response;
@@ -206,10 +198,10 @@ std::vector<Command> write_commands() {
        "", blocking<open_space>},
       {"apply", Needs::write, "Commit operations atomically, as one event",
        "space: text, ops: operations, if?: conditions, once?: call, after?: token, defaults: "
-       "boolean = false, " +
+       "boolean = false, exclusive?: 'preferred' | 'required' | 'local', " +
            commit,
        committed + "results?: [{value?: json, attempt?: integer, reported?: text, id?: text, "
-                   "amount?: integer} | null], repeated?: boolean",
+                   "amount?: integer} | null], repeated?: boolean, exclusive?: boolean",
        apply_request},
       {"wait_receipt", Needs::token, "Wait until a write reaches the requested durability",
        "space: text, dot?: dot, token?: token, wait: safety, " + timeout, "", wait_for_receipt},

@@ -38,7 +38,8 @@ constexpr std::string_view openapi_frame = R"({
       "ok": {"type": "boolean"},
       "behind": {"type": "boolean", "description": "The node has not caught up with Rejoin-After, so the request did not run."},
       "error": {"type": "object", "required": ["code", "message", "where"], "properties": {
-        "code": {"type": "string"}, "message": {"type": "string"}, "where": {"type": "string"}}}}}}}}}}})";
+        "code": {"type": "string"}, "message": {"type": "string"}, "where": {"type": "string"},
+        "retryable": {"type": "boolean"}}}}}}}}}}})";
 
 json component(const std::string& name) { return {{"$ref", "#/components/" + name}}; }
 

@@ -6,6 +6,7 @@
 #include <mutex>
 
 #include "platform/system.h"
+#include "rejoin/transport/blocked_signals.h"
 #include "server/io/loop_threads.h"
 #include "server/io/socket_connection.h"
 
@@ -180,6 +181,16 @@ void EventLoop::repeat(std::function<Deadline()> work) {
 }
 
 void EventLoop::start() { threads_->start(); }
+
+// A nested poll on the calling thread would run the handlers that the caller has posted before Asio
+// has counted them, and a count of zero stops the loop.
+void EventLoop::take_turn() {
+  transport::background_thread([&loop = threads_->first().loop] {
+    const Deadline end = steady_now() + std::chrono::milliseconds(1);
+    while (loop.poll_one() > 0 && steady_now() < end) {
+    }
+  }).join();
+}
 
 bool EventLoop::drain() {
   const auto is_drained = std::make_shared<std::promise<bool>>();

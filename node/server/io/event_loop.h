@@ -34,6 +34,9 @@ class EventLoop {
   void repeat(std::function<Deadline()> work);
   void start();
   void wake_all();  // from any thread
+  // For a long piece of work on the first thread: does that thread's other work that is ready, for
+  // about a millisecond at most. The other work must not wait for anything that the caller holds.
+  void take_turn();
   // Stops accepting, and ends each connection after its present request. Returns whether all
   // requests have finished; call it until they have. From a thread that serves none.
   bool drain();

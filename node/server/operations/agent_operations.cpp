@@ -63,6 +63,7 @@ Status plan_step(Operand& it) {
 }
 
 Status claim_step(Operand& it) {
+  REJOIN_TRY(it.scope.request.needs.begin_exclusive());
   const std::int64_t now_ms = lease_now_ms();
   const agent::Claim claim{it.fields.text("worker"), now_ms, lease_end_ms(it, now_ms)};
   return it.return_value("attempt",
@@ -102,7 +103,10 @@ Status grant_of_budget(Operand& it) {
   terms.expires_ms = lease_end_ms(it, lease_now_ms());
   terms.clock_error_ms = it.fields.integer("clock_error_ms");
   terms.purpose = it.fields.text("purpose");
-  return it.return_value("id", require(budget_of(it).grant(terms)));
+  Result<std::string> id = budget_of(it).grant(terms);
+  if (id || id.error().code == ErrorCode::out_of_range)
+    it.scope.request.needs.note_take(budget_of(it).pool(), terms.amount, id.ok());
+  return it.return_value("id", require(std::move(id)));
 }
 
 Status spend_of_grant(Operand& it) {

@@ -4,9 +4,9 @@
 namespace rejoin::node {
 
 Status apply_operations(Transaction& transaction, const nlohmann::json& operations,
-                        OperationResults& results) {
+                        OperationResults& results, Coordination& needs) {
   results.clear();
-  Applying request{operation_table(), transaction, results};
+  Applying request{operation_table(), transaction, results, needs};
   Status applied;
   try {
     applied = apply_all({request, transaction.root(), true}, operations);
@@ -20,7 +20,8 @@ Status apply_operations(Transaction& transaction, const nlohmann::json& operatio
 
 Status apply_operations(Transaction& transaction, const nlohmann::json& operations) {
   OperationResults unread;
-  return apply_operations(transaction, operations, unread);
+  Coordination none;
+  return apply_operations(transaction, operations, unread, none);
 }
 
 }  // namespace rejoin::node

@@ -16,10 +16,11 @@ Status GuardedWrite::operator()(Transaction& transaction) {
       return {};
     }
   }
+  if (is_exclusive || (conditions && !conditions->empty())) REJOIN_TRY(needs.begin_exclusive());
   if (conditions) unmet = Reading().first_unmet(root, *conditions);
   if (unmet) return {};
   const Dot first = root.next_dot();
-  if (auto applied = apply_operations(transaction, operations, done.results); !applied)
+  if (auto applied = apply_operations(transaction, operations, done.results, needs); !applied)
     return applied;
   if (!call || root.next_dot() == first) return {};
   return remember(root, *call, done.results, static_cast<std::int64_t>(time_now().wall_millis));

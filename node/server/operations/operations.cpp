@@ -3,7 +3,9 @@
 #include <limits>
 
 #include "base/whole_space.h"
+#include "host/names.h"
 #include "rejoin/crdt/json.h"
+#include "rejoin/crdt/types/float_counter.h"
 #include "server/operations/table.h"
 
 namespace rejoin::node {
@@ -49,11 +51,19 @@ Status set_register(Operand& it) {
 }
 
 Status add_to_counter(Operand& it) {
+  if (it.type == Type::counter && it.fields.any("amount").is_number_float()) {
+    return FloatCounterRef(it.parent.map(it.name)).add(it.fields.any("amount").get<double>());
+  }
+  it.fields.check({.name = "amount", .check = Field::Check::integer}, it.fields.any("amount"));
   const std::int64_t amount = it.fields.integer("amount");
   if (it.type == Type::counter) return it.parent.counter(it.name).add(amount);
   BoundedCounterRef counter = it.parent.bounded_counter(it.name);
   const bool takes = amount < 0 && amount != std::numeric_limits<std::int64_t>::min();
-  return takes ? counter.decrement(-amount) : counter.increment(amount);
+  if (!takes) return counter.increment(amount);
+  const Status taken = counter.decrement(-amount);
+  if (taken || taken.error().code == ErrorCode::out_of_range)
+    it.scope.request.needs.note_take(counter, -amount, taken.ok());
+  return taken;
 }
 
 Status push_to_list(Operand& it) {
@@ -80,6 +90,7 @@ Status insert_into_list(Operand& it) {
 }
 
 Status pop_from_list(Operand& it) {
+  REJOIN_TRY(it.scope.request.needs.begin_exclusive());
   const std::int64_t index = it.fields.integer("index");
   ListRef list = list_of(it);
   OperationResult& result = it.scope.request.results.emplace_back();
@@ -109,11 +120,10 @@ Status create_container(Operand& it) {
   return it.parent.map(it.name).create();
 }
 
-Status delete_name(Operand& it) {
-  for (std::uint8_t type = 1; is_known_type(type); ++type) {
-    require(it.parent.remove(it.name, static_cast<Type>(type)));
-  }
-  return {};
+Status delete_name(Operand& it) { return it.parent.remove(it.name); }
+
+Status remove_value(Operand& it) {
+  return it.fields.named_path().is_typed() ? it.parent.remove(it.name, it.type) : delete_name(it);
 }
 
 // For an operation that replaces the map at `path`.
@@ -151,15 +161,21 @@ Status put(Operand& it) {
       return it.parent.counter(it.name).set(value_as(Field::Check::integer).get<std::int64_t>());
     case Type::bounded_counter:
       if (it.parent.contains(it.name, it.type)) break;
-      return it.parent.bounded_counter(it.name).increment(
-          value_as(Field::Check::integer).get<std::int64_t>());
+      value_as(Field::Check::integer);
+      require(vacate_name(it.parent, it.name));
+      return it.parent.bounded_counter(it.name).increment(value.get<std::int64_t>());
     case Type::text:
       if (it.parent.contains(it.name, it.type)) break;
       value_as(Field::Check::string);
+      require(vacate_name(it.parent, it.name));
       require(it.parent.text(it.name).create());
       return it.parent.text(it.name).insert(0, value.get_ref<const std::string&>());
-    case Type::map:
     case Type::list:
+      if (value.is_array() && it.parent.type_of(it.name) != Type::list) {
+        require(vacate_name(it.parent, it.name));
+      }
+      break;
+    case Type::map:
       break;
     default:
       refuse(ErrorCode::wrong_type,
@@ -171,6 +187,7 @@ Status put(Operand& it) {
 }
 
 Status apply_when(Operand& it) {
+  REJOIN_TRY(it.scope.request.needs.begin_exclusive());
   const bool holds = !it.scope.request.reading.first_unmet(it.scope.map, it.fields.any("if"));
   return holds || it.fields.has("else") ? apply_all(it.scope, it.fields.any(holds ? "ops" : "else"))
                                         : Status();
@@ -186,7 +203,7 @@ std::vector<Operation> basic_operations() {
        [](Operand& it) { return it.parent.reg(it.name, it.type).clear(); }},
       {"add",
        {Type::counter, Type::bounded_counter},
-       "path: path, amount: integer = 1",
+       "path: path, amount: number = 1",
        add_to_counter},
       {"reset", std::vector{Type::counter}, "path: path",
        [](Operand& it) { return it.parent.counter(it.name).reset(); }},
@@ -200,6 +217,11 @@ std::vector<Operation> basic_operations() {
        }},
       {"push", {Type::list, Type::log}, "path: path, value?: json, values?: [json]", push_to_list},
       {"insert", list, in_list + "index: integer, value?: json, values?: [json]", insert_into_list},
+      {"replace", list, in_list + "index: integer, value: json",
+       [](Operand& it) {
+         return set_json(it.transaction(), list_of(it), index_in_list(it, "index"),
+                         it.fields.any("value"));
+       }},
       {"move", list, in_list + "from: integer, to: integer",
        [](Operand& it) {
          return list_of(it).move(index_in_list(it, "from"), index_in_list(it, "to"));
@@ -217,8 +239,7 @@ std::vector<Operation> basic_operations() {
       {"pop", list, "path: path, index: integer = -1", pop_from_list},
       {"delete", child_types(), "path: path", delete_name},
       {"when", {}, "if: conditions, ops: operations, else?: operations", apply_when},
-      {"remove", child_types(), "path: path",
-       [](Operand& it) { return it.parent.remove(it.name, it.type); }},
+      {"remove", child_types(), "path: path", remove_value},
       {"import",
        {},
        "path: path = '/', json: json, remove_missing: boolean = true, replace_space: boolean = "

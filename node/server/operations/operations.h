@@ -5,6 +5,7 @@
 
 #include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
+#include "server/operations/coordination.h"
 #include "server/operations/results.h"
 
 namespace rejoin::node {
@@ -14,6 +15,6 @@ namespace rejoin::node {
 // type.
 Status apply_operations(Transaction& transaction, const nlohmann::json& operations);
 Status apply_operations(Transaction& transaction, const nlohmann::json& operations,
-                        OperationResults& results);
+                        OperationResults& results, Coordination& needs);
 
 }  // namespace rejoin::node

@@ -3,6 +3,7 @@
 
 #include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
+#include "server/operations/coordination.h"
 #include "server/operations/results.h"
 #include "server/reads/reading.h"
 #include "server/requests/fields.h"
@@ -16,6 +17,7 @@ struct Applying {
   const std::vector<Operation>& operations;  // all that exist, because some contain others
   Transaction& transaction;
   OperationResults& results;
+  Coordination& needs;
   Reading reading = {};
   bool is_repeated = false;  // nothing of it is to be written, because it was before
 };

@@ -60,29 +60,7 @@ Status remove_member(Operand& it) {
   return it.parent.sorted_set(it.name).remove(it.fields.value("member"));
 }
 
-// A number that was assigned to the name becomes the counter's initial value.
-FloatCounterRef float_counter_of(Operand& it) {
-  const MapRef parts = it.parent.map(it.name);
-  FloatCounterRef counter(parts);
-  if (counter.exists()) return counter;
-  RegisterRef assigned = it.parent.reg(it.name);
-  const Value initial = assigned.get().value_or(Value());
-  const bool is_number = initial.is_integer() || initial.is_real();
-  for (std::uint8_t number = 1; is_known_type(number); ++number) {
-    const auto type = static_cast<Type>(number);
-    if (type == Type::reg ? is_number || initial.is_null() : !it.parent.contains(it.name, type)) {
-      continue;
-    }
-    refuse(ErrorCode::wrong_type,
-           "the name holds a " + std::string(to_string(type)) +
-               " that cannot become a float counter; remove it first",
-           parts.path().to_string());
-  }
-  if (initial.is_integer()) require(counter.set(FixedDecimal({.units = initial.as_integer()})));
-  if (initial.is_real()) require(counter.set(initial.as_real()));
-  require(assigned.clear());
-  return counter;
-}
+FloatCounterRef float_counter_of(Operand& it) { return FloatCounterRef(it.parent.map(it.name)); }
 
 double number_field(const Operand& it, std::string_view key) {
   const std::optional<double> number = score_from_json(it.fields.any(key));
@@ -126,7 +104,7 @@ std::vector<Operation> typed_operations() {
   const std::vector<Type> text{Type::text};
   const std::vector tree{Type::tree};
   const std::vector sorted_set{Type::sorted_set};
-  const std::vector map{Type::map};
+  const std::vector number{Type::counter, Type::map};
   const std::vector counter{Type::bounded_counter};
   const char* const placement = "path: path, name: text, parent: text = '', index?: integer";
   return {
@@ -144,8 +122,8 @@ std::vector<Operation> typed_operations() {
       {"set_score", sorted_set, "path: path, member: value, score: score", set_score},
       {"add_score", sorted_set, "path: path, member: value, amount: score = 1", add_score},
       {"remove_member", sorted_set, "path: path, member: value", remove_member},
-      {"add_float", map, "path: path, amount: number", add_float},
-      {"set_float", map, "path: path, value: number", set_float},
+      {"add_float", number, "path: path, amount: number", add_float},
+      {"set_float", number, "path: path, value: number", set_float},
       {"bound", counter, "path: path, value: integer",
        [](Operand& it) { return bounded_counter_of(it).create(it.fields.integer("value")); }},
       {"transfer", counter, "path: path, amount: integer, to: text", transfer_rights},

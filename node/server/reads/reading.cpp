@@ -5,9 +5,12 @@
 #include <set>
 #include <utility>
 
+#include "host/names.h"
+#include "rejoin/api/causal_token.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/types/map_walk.h"
+#include "rejoin/crdt/types/subtree.h"
 #include "server/reads/typed_views.h"
 
 namespace rejoin::node {
@@ -18,7 +21,7 @@ namespace {
 constexpr std::size_t reading_bytes_max = 512u << 20;
 constexpr std::size_t bytes_a_look = 64;  // what a name or a query counts for
 
-// In name order, until `visit` returns false. The first type of a name is the one that is shown.
+// In name order, until `visit` returns false.
 template <class Visit>
 void for_each_picked_child(const MapView& map, const Query& query, const Visit& visit) {
   constexpr std::size_t page_children = 4096;
@@ -26,7 +29,6 @@ void for_each_picked_child(const MapView& map, const Query& query, const Visit& 
     std::vector<Child> page = children_from(map, query.prefix, from, page_children);
     const bool is_last = page.size() < page_children;
     if (!is_last) from = page.back().name + '\0';
-    page.erase(std::ranges::unique(page, {}, &Child::name).begin(), page.end());
     for (Child& child : page) {
       if ((query.before && child.name >= *query.before) || !visit(std::move(child))) return;
     }
@@ -80,6 +82,16 @@ bool reads_as(Finding found, const Query& query, const json& wanted) {
     return all;
   };
   return texts(value) == texts(wanted);
+}
+
+bool has_changed(const MapView& root, const NamedPath& named, const Fields& condition) {
+  if (condition.has("equals") || condition.has("exists")) {
+    condition.fail("unchanged_since", R"(cannot be combined with "equals" or "exists")");
+  }
+  const Path& path = named.path();
+  if (path.is_root()) condition.fail("path", "must name an entry of a map");
+  const CausalToken token = require(CausalToken::parse(condition.text("unchanged_since")));
+  return has_writes_beyond(root.at(path.parent()), path.steps().back().key.contents(), token.clock());
 }
 }  // namespace
 
@@ -146,12 +158,13 @@ struct Reading::Cell {
     if (type != Type::map) return std::nullopt;
     const MapView above = map().at(path.parent());
     const std::string_view last = path.steps().back().key.contents();
-    for (std::uint8_t number = 1; is_known_type(number); ++number) {
-      const auto kind = static_cast<Type>(number);
-      if (named.is_typed() && kind != path.type()) continue;
-      if (above.contains(last, kind)) return Cell{above, last, kind};
-    }
-    return std::nullopt;
+    const std::optional<Type> kind = above.type_of(last);
+    if (!kind) return std::nullopt;
+    // A float counter is stored as a map.
+    const bool fits = !named.is_typed() || kind == path.type() || above.contains(last, path.type()) ||
+                      (path.type() == Type::map && find_named(above, last).is_float_counter);
+    if (!fits) return std::nullopt;
+    return Cell{above, last, path.type() == Type::counter ? Type::counter : *kind};
   }
 };
 
@@ -325,6 +338,10 @@ std::optional<std::string> Reading::first_unmet(const MapView& root, const json&
   for (const json& condition : conditions) {
     const Fields fields(condition, shape, {"condition", ++number});
     Query query = query_of(fields);
+    if (fields.has("unchanged_since")) {
+      if (!unmet && has_changed(root, query.path, fields)) unmet = query.path.text();
+      continue;
+    }
     const bool compares = fields.has_first_of("equals", "exists");
     if (unmet) continue;
     if (!compares) query.as = Query::As::type;

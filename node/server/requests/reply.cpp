@@ -7,7 +7,10 @@
 namespace rejoin::node {
 
 nlohmann::json error_json(const Error& error) {
-  return {{"code", to_string(error.code)}, {"message", error.message}, {"where", error.where}};
+  nlohmann::json all = {
+      {"code", to_string(error.code)}, {"message", error.message}, {"where", error.where}};
+  if (error.retryable) all["retryable"] = *error.retryable;
+  return all;
 }
 
 nlohmann::json reply_json(Reply reply) {

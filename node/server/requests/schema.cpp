@@ -50,7 +50,7 @@ const std::map<std::string, std::string, std::less<>>& named_types() {
       {"safety", "{durable?: boolean, peers?: integer, peer?: text}"},
       {"query", '{' + query + '}'},
       {"queries", "[path | query]"},
-      {"condition", '{' + query + ", equals?: json, exists?: boolean}"},
+      {"condition", '{' + query + ", equals?: json, exists?: boolean, unchanged_since?: token}"},
       {"conditions", "[condition]"},
       {"operations", "[operation]"},
       {"commit", '{' + commit + '}'},

@@ -24,19 +24,20 @@ bool fits_cell_budget(const MapView& map, std::size_t& budget) {
 
 }  // namespace
 
-ReportedState::ReportedState(const Document& document, std::vector<Path> places)
-    : places_(std::move(places)) {
+ReportedState::ReportedState(const Document& document, Path place) : place_(std::move(place)) {
   update_all(document);
 }
 
 void ReportedState::update(const Document& document, const Path& path) {
   if (is_too_large_) return;
-  auto old = digests_.lower_bound(path);
-  while (old != digests_.end() && old->first.starts_with(path)) old = digests_.erase(old);
+  for (const Path& typed : with_every_type(path)) {
+    auto old = digests_.lower_bound(typed);
+    while (old != digests_.end() && old->first.starts_with(typed)) old = digests_.erase(old);
+  }
 
   std::size_t budget = digested_cells_max;
-  const bool is_map = path.type() == Type::map && is_below_maps(path);
-  is_too_large_ = is_map && !fits_cell_budget(document.root().at(path), budget);
+  const bool may_be_map = is_below_maps(path);
+  is_too_large_ = may_be_map && !fits_cell_budget(document.root().at(as_name(path)), budget);
   if (!is_too_large_) {
     for (const Origin& origin : document.origins(path)) {
       const std::string text = origin.first.full_name() + ' ' + std::to_string(origin.at) + ' ' +
@@ -51,7 +52,7 @@ void ReportedState::update(const Document& document, const Path& path) {
 
 bool ReportedState::update_all(const Document& document) {
   const auto before = std::exchange(digests_, {});
-  for (const Path& place : places_) update(document, place);
+  update(document, place_);
   return is_too_large_ || digests_ != before;
 }
 

@@ -14,7 +14,7 @@ namespace rejoin::node {
 class ReportedState {
  public:
   // Starts from the current content of `places`.
-  ReportedState(const Document& document, std::vector<Path> places);
+  ReportedState(const Document& document, Path place);
 
   // Records that the current content of `path`, at or below one of the places, was reported.
   void update(const Document& document, const Path& path);
@@ -23,7 +23,7 @@ class ReportedState {
   bool update_all(const Document& document);
 
  private:
-  std::vector<Path> places_;
+  Path place_;
   std::map<Path, std::uint64_t> digests_;
   bool is_too_large_ = false;
 };

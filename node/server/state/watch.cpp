@@ -1,5 +1,6 @@
 #include "server/state/watch.h"
 
+#include "host/names.h"
 #include "host/paging.h"
 #include "rejoin/crdt/excerpt.h"
 #include "rejoin/crdt/json.h"
@@ -34,7 +35,7 @@ Watch::Watch(Connection& connection, Space space, NamedPath path, bool values,
       values_(values),
       subscription_(require(space_.watch(path_.text(), std::bind_front(&Watch::note, this)))) {
   if (hides_neighbours)
-    space_.read([&](const Document& now) { reported_.emplace(now, path_.places()); });
+    space_.read([&](const Document& now) { reported_.emplace(now, path_.path()); });
 }
 
 Watch::Watch(Connection& connection, Space space, NamedPath path, Tail tail)
@@ -86,10 +87,15 @@ Task<std::string> Watch::take_lines() {
   std::size_t bytes = 0;
   const auto look = [&](const Document& document) {
     if (reported_ && changes.all && !reported_->update_all(document) && !changes.is_forced) return;
-    if (changes.all) changes.paths.insert(path_.find(document).value_or(path_.path()));
-    for (const Path& path : changes.paths) {
-      if (reported_ && !changes.all) reported_->update(document, path);
-      Told& one = told.emplace_back(Told{path, path.is_root() || document.exists(path), {}});
+    if (changes.all) changes.paths.insert(path_.path());
+    // A name is reported once, with the value that it has now.
+    std::set<Path> names;
+    for (const Path& changed : changes.paths) {
+      if (reported_ && !changes.all) reported_->update(document, changed);
+      const std::optional<Path> found = find_named(document, changed);
+      const Path& path = found ? *found : changed;
+      if (!names.insert(as_name(path)).second) continue;
+      Told& one = told.emplace_back(Told{path, found.has_value(), {}});
       if (!one.exists || !values_) continue;
       if (auto value = Excerpt::of(document, path))
         bytes += one.value.emplace(*std::move(value)).bytes();

@@ -197,8 +197,8 @@ void add_approval_state(const Checkpoints& stored, Thread& thread) {
   if (!answers.empty()) thread.notes.push_back("The recorded answer is " + answers + '.');
   if (!node.empty()) {
     thread.notes.push_back("A run on " + node +
-                           " may have started the approved step. If that run has stopped, only "
-                           "take_over continues the thread.");
+                           " may have started the approved step. If that run has stopped, the "
+                           "adapter lists the step as stalled.");
   } else if (!answers.empty()) {
     thread.notes.emplace_back("The approved step has not started. A later run can continue it.");
   }

@@ -54,7 +54,6 @@ std::vector<std::string> Source::names(const Path& map, std::string_view prefix,
     for (Child& child : children_from(parent.map(last_name(map)), prefix, "", most))
       names.push_back(std::move(child.name));
   });
-  names.erase(std::unique(names.begin(), names.end()), names.end());
   return names;
 }
 

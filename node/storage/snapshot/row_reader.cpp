@@ -28,7 +28,7 @@ Result<RowReader> RowReader::prepare(Connection& connection) {
   const auto format = connection.query_integer("PRAGMA user_version");
   if (!format) return format.error();
   RowReader reader(connection);
-  reader.has_indexes_ = *format == format_version;
+  reader.has_indexes_ = *format >= first_indexed_version;
   const Status prepared = connection.prepare_all({
       {&reader.from_id_, select_spaces("WHERE id >= ? ORDER BY id LIMIT 1").c_str()},
       {&reader.from_name_, select_spaces("WHERE name >= ? ORDER BY name LIMIT 1").c_str()},

@@ -51,12 +51,14 @@ Status delete_logs(Connection& connection, const std::set<std::int64_t>& spaces,
   return status;
 }
 
-// Converts format 5 to format 6.
-Status add_indexes(Connection& connection) {
+// Converts formats 5 and 6.
+Status update_format(Connection& connection) {
   const auto format = connection.query_integer("PRAGMA user_version");
   if (!format || *format == format_version) return format;
   std::string sql = "PRAGMA user_version=" + std::to_string(format_version);
-  for (const char* index : table_indexes) sql += std::string(";") + index;
+  if (*format < first_indexed_version) {
+    for (const char* index : table_indexes) sql += std::string(";") + index;
+  }
   return connection.execute(sql.c_str());
 }
 
@@ -170,7 +172,7 @@ Result<std::uint64_t> update_snapshot(sqlite3_vfs* vfs, Connection& connection,
         "PRAGMA synchronous=FULL;PRAGMA secure_delete=OFF;PRAGMA temp_store=MEMORY;BEGIN "
         "IMMEDIATE");
   }
-  if (status) status = add_indexes(connection);
+  if (status) status = update_format(connection);
   if (status) {
     status = write_changes(connection, changes, until, layout, [&] { pause_for([] {}); });
   }

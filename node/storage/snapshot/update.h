@@ -23,7 +23,7 @@ Result<std::unique_ptr<Connection>> open_without_journal(sqlite3_vfs* vfs, const
 using LetReadersIn = std::function<void(const std::function<void()>& work)>;
 
 // Atomic, and durable on success. `until` is the last commit in `changes`. It reads and verifies
-// only the rows that it replaces, and in format 5 all spaces. It converts format 5 to format 6.
+// only the rows that it replaces, and in format 5 all spaces. It converts formats 5 and 6.
 // Returns the bytes written to the database file.
 Result<std::uint64_t> update_snapshot(sqlite3_vfs* vfs, Connection& connection,
                                       const Changes& changes, Position until, const Layout& layout,

@@ -56,6 +56,7 @@ http:
   hosts: []    # accepted Host headers in addition to the Services' names, such as that of an Ingress
   origins: []  # origins that may make CORS requests
 
+# Port 6379 of the Service. Locks, queues and counters are exact through any pod; reads are local.
 redis:
   enabled: false
   databases: [redis]  # the space of each database number

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Any, Literal
 
@@ -22,6 +22,8 @@ class Claim:
     step: str
     worker: str
     attempt: int
+    exclusive: bool = field(default=False, compare=False)
+    """If false, a worker on the other side of a partition may have claimed the step too."""
 
 
 class Session(Place[M]):
@@ -74,17 +76,17 @@ class Session(Place[M]):
     def claim(self, step: str, worker: str, lease: float | timedelta) -> Steps[Claim]:
         """Claim a step. Raises `Busy` if it is blocked or claimed, `Closed` if it is finished."""
         result = yield self._about("claim", step=step, worker=worker, for_ms=duration_ms(lease))
-        return Claim(step, worker, result["attempt"])
+        return Claim(step, worker, result["attempt"], result["exclusive"])
 
     @takes
     def complete(self, claim: Claim, result: Scalar = None) -> Steps[str]:
         """Report a result. Returns "chosen", "duplicate" (of another worker's) or "repeated"."""
-        return str((yield self._about("complete", **vars(claim), value=result))["reported"])
+        return str((yield self._report("complete", claim, result))["reported"])
 
     @writes
     def fail(self, claim: Claim, reason: Scalar = None) -> list[Json]:
         """End an attempt as failed."""
-        return [self._about("fail", **vars(claim), value=reason)]
+        return [self._report("fail", claim, reason)]
 
     @calls
     def workflow(self) -> Steps[dict[str, Json]]:
@@ -113,6 +115,10 @@ class Session(Place[M]):
         """Return the decisions by question, with `id`, `author`, `choice`, `reason`, `stands`."""
         return dict(self._value_of((yield from self._read("decisions")), ()))
 
+    def _report(self, op: str, claim: Claim, value: Scalar) -> Json:
+        attempt = {"step": claim.step, "worker": claim.worker, "attempt": claim.attempt}
+        return self._about(op, **attempt, value=value)
+
     def _about(self, op: str, /, **fields: object) -> Json:
         return {"op": op, "session": names_of(self._path)[-1], **pack(fields, self.path)}
 
@@ -122,7 +128,7 @@ class Budget(Ref[Any, M]):
 
     @writes
     def fund(self, amount: int) -> list[Json]:
-        """Add to the amount that this node may grant."""
+        """Add to the budget's pool."""
         return self._op("fund", amount=amount)
 
     @takes

@@ -70,12 +70,6 @@ class FloatCounter(Ref[float, M]):
         """Set the value. Concurrent additions of other nodes still count."""
         return self._op("set_float", value=pack(value, self.path))
 
-    def _removal(self) -> list[Json]:
-        return self._op("delete")
-
-    def _needs_guard(self, operations: list[Json]) -> bool:
-        return False  # the node checks the type
-
     def _convert(self, value: Any) -> float:
         if type(value) not in (int, float, type(None)):
             raise WrongType("the name does not hold a number", self.path)
@@ -92,7 +86,7 @@ class Rights:
 
 
 class BoundedCounter(Ref[int, M]):
-    """A counter that never falls below its bound: a node spends only its own escrow rights."""
+    """A counter that never falls below its bound, in any partition."""
 
     _nothing = 0
 
@@ -108,7 +102,7 @@ class BoundedCounter(Ref[int, M]):
 
     @writes
     def take(self, amount: int) -> list[Json]:
-        """Decrease the counter. Raises `OutOfRange` if this node has too few rights."""
+        """Decrease the counter, or raise `OutOfRange`: `OutOfReach` if a retry can succeed."""
         if not isinstance(amount, int) or amount < 0:
             raise InvalidArgument(f"expected an int, 0 or more, got {amount!r}", self.path)
         return self._op("add", amount=-amount)
@@ -120,7 +114,7 @@ class BoundedCounter(Ref[int, M]):
 
     @writes
     def ask(self, amount: int) -> list[Json]:
-        """Request rights. A node grants them if its `answers` setting lists the counter."""
+        """Request rights ahead of need. `take` fetches the missing ones by itself."""
         return self._op("ask", amount=amount)
 
     @calls

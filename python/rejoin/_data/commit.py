@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, Literal
+from typing import Any, Literal, get_args
 
 from rejoin._data.values import unpack
 from rejoin._link.modes import Handle, M, Mode, calls
@@ -12,6 +12,9 @@ from rejoin.errors import InvalidArgument, Timeout
 
 Safety = Literal["applied", "durable"] | int
 """When a write returns: once it is applied, on this node's disk, or on that many peers' disks."""
+
+Exclusivity = Literal["preferred", "required", "local"]
+"""Whether a write is serialized with those of other nodes (docs/concepts/consistency.md)."""
 
 
 def wait_field(safety: Safety) -> Json:
@@ -22,6 +25,19 @@ def wait_field(safety: Safety) -> Json:
     raise InvalidArgument(
         f'expected "applied", "durable" or a number of peers, got {safety!r}', "wait"
     )
+
+
+def exclusive_field(exclusivity: Exclusivity | None) -> Json:
+    if exclusivity not in (None, *get_args(Exclusivity)):
+        raise InvalidArgument(
+            f'expected "preferred", "required" or "local", got {exclusivity!r}', "exclusive"
+        )
+    return given(exclusive=exclusivity)
+
+
+def command_fields(fields: Json) -> Json:
+    """The fields of a handle for a command that writes, other than `apply`."""
+    return {name: value for name, value in fields.items() if name != "exclusive"}
 
 
 class Receipt(Handle[M]):
@@ -42,6 +58,11 @@ class Receipt(Handle[M]):
     def token(self) -> str:
         """A causal token. After waiting for it on any node, a client reads this write."""
         return str(self._answer["token"])
+
+    @property
+    def exclusive(self) -> bool:
+        """Whether the write ran on the space's owner, after all earlier exclusive writes."""
+        return bool(self._answer.get("exclusive"))
 
     @property
     def results(self) -> list[Any]:

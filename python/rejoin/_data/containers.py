@@ -19,7 +19,7 @@ from rejoin._data.tree import Tree
 from rejoin._data.values import pack, unpack
 from rejoin._link.modes import Batch, Call, M, Mode, Sync, calls
 from rejoin._link.wire import Json, Steps
-from rejoin.errors import InvalidArgument, NotFound, WrongType
+from rejoin.errors import InvalidArgument, NotFound, OutOfRange, WrongType
 
 _REGISTERS = {
     "latest": "register",
@@ -86,7 +86,7 @@ class Place(Sized[Any, M]):
         return isinstance(name, str) and name != "" and self[name].exists()
 
     def __iadd__(self: Place[Sync | Batch], amount: Any) -> Any:
-        """Add to a number, string or list. An int becomes a counter, so no addition is lost."""
+        """Add to a number, string or list. Concurrent additions to a number all count."""
         return self._add(amount)
 
     def __isub__(self: Place[Sync | Batch], amount: float) -> Any:
@@ -150,8 +150,10 @@ class Place(Sized[Any, M]):
             return child
 
         def steps() -> Steps[Any]:
-            yield from self._commit(operations)
-            value = child._value_of((yield from child._read()), default)
+            if (found := (yield from child._read())) is MISSING:
+                yield from self._commit(operations)
+                found = yield from child._read()
+            value = child._value_of(found, default)
             return child if isinstance(value, (dict, builtins.list)) else value
 
         return self._mode.run(steps())
@@ -169,9 +171,13 @@ class Place(Sized[Any, M]):
 
         return self._mode.run(child._modify(take))
 
-    @writes
-    def clear(self) -> builtins.list[Json]:
+    def _clear(self) -> Any:
         """Empty a map, list, set or text. Concurrent additions of other nodes remain."""
+        return self._local()._write(self._clearing())
+
+    clear = cast("Write[[]]", _clear)
+
+    def _clearing(self) -> builtins.list[Json]:
         if not self._path:
             is_list = {"path": "/list:", "exists": True}
             as_list = [{"op": "put", "path": "/list:", "value": []}]
@@ -293,19 +299,19 @@ class Place(Sized[Any, M]):
             raise hints.not_a_value(self, " and assign the result")
         counter: Any = Counter(*self._typed("counter"))
         counter._refuse_blocking("add(amount)")
+        if _is_increment(amount):
+            try:
+                counter.add(amount)
+                return self
+            except (WrongType, OutOfRange):  # no counter can hold the value, so Python adds
+                pass
         if isinstance(self._mode, Batch):
-            if type(amount) is not int:
-                raise hints.not_a_value(self, " and assign the result")
-            counter.add(amount)
-            return self
+            raise hints.not_a_value(self, " and assign the result")
 
-        def add(found: Any) -> tuple[builtins.list[Json], bool]:
-            if type(amount) is int and (found is MISSING or type(found) is int):
-                return [], True
-            return self._put(amount if found is MISSING else unpack(found) + amount), False
+        def add(found: Any) -> tuple[builtins.list[Json], None]:
+            return self._put(amount if found is MISSING else unpack(found) + amount), None
 
-        if self._mode.run(self._modify(add)):
-            counter.add(amount)
+        self._mode.run(self._modify(add))
         return self
 
     def _child(self, kind: str, name: str) -> tuple[M, Json, str, Inside | None]:
@@ -324,6 +330,13 @@ class Place(Sized[Any, M]):
         # No name leads to the root, not even an empty one, so the caller has chosen the space.
         whole = {} if self._path or self._inside else {"replace_space": True}
         return self._op("put", value=pack(value, self.path.rstrip("/")), **whole)
+
+
+def _is_increment(amount: object) -> bool:
+    """Whether a counter can add this. It has 18 digits on each side of the decimal point."""
+    if type(amount) is float:
+        return amount == 0 or 1e-12 <= abs(amount) < 1e18
+    return type(amount) is int and abs(amount) < 2**63
 
 
 def _kind(kinds: dict[str, str], wins: str) -> str:

@@ -30,7 +30,6 @@ _TYPES_BY_METHOD = {
     **dict.fromkeys(("increment", "score", "rank"), ("sorted_set",)),
     **dict.fromkeys(("move", "slice"), ("list",)),
 }
-_COLLECTIONS = ("list", "log", "set", "remove_wins_set", "sorted_set", "tree")
 _OPERATORS = ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow", "and", "or", "xor")
 _OF_VALUES = ("lt", "le", "gt", "ge", "neg", "abs", "round", "int", "float")
 
@@ -69,11 +68,7 @@ def other_type(ref: Ref[Any, Mode], kind: str) -> WrongType:
     plain = f"{parent}/{name}"
     use = expression(ref, plain if kind == "register" else f"{parent}/{kind}:{name}")
     held = "a single value" if kind == "register" else f"a {kind}"
-    if kind == "register" and wanted not in _COLLECTIONS:
-        create = "add(value)" if wanted == "bounded_counter" else "put(value)"
-        change = f"write `{call(ref, create)}` instead of assigning the first value"
-    else:
-        change = f"remove it first with `{call(ref, 'delete()', plain)}`"
+    change = f"remove it first with `{call(ref, 'delete()', plain)}`"
     return WrongType(
         f"the name holds {held}, not a {wanted}; use it as `{use}`, or {change}", ref.path
     )

@@ -51,6 +51,15 @@ class Reason:
 
 
 @dataclass(frozen=True)
+class Superseded:
+    """A value that lost to a concurrent write. `by` is None if this node lacks the event."""
+
+    path: str
+    value: Any
+    by: Event | None
+
+
+@dataclass(frozen=True)
 class Difference:
     """A change at `path`, a JSON pointer. `before` or `after` may be `MISSING`."""
 
@@ -85,6 +94,10 @@ def reason_of(told: Json, path: str) -> Reason:
         [reason_of(former, path) for former in told.get("overwrote", ())],
         range(told["at"], told["at"] + told["count"]) if "at" in told else None,
     )
+
+
+def superseded_of(told: Json) -> Superseded:
+    return Superseded(told["path"], unpack(told["json"]), told["by"] and event_of(told["by"]))
 
 
 def difference_of(told: Json) -> Difference:

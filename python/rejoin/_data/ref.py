@@ -9,9 +9,17 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Concatenate, Generic, Protocol, cast, overload
 
-from rejoin._data import guards, hints, history
-from rejoin._data.commit import Receipt, Reverted, commit
-from rejoin._data.history import MISSING, Difference, Event, Reason, Version, version_text
+from rejoin._data import hints, history
+from rejoin._data.commit import Receipt, Reverted, command_fields, commit
+from rejoin._data.history import (
+    MISSING,
+    Difference,
+    Event,
+    Reason,
+    Superseded,
+    Version,
+    version_text,
+)
 from rejoin._data.paths import escape, names_of, path, split_type
 from rejoin._data.values import pack, unpack
 from rejoin._data.watch import Watch
@@ -20,7 +28,6 @@ from rejoin._link.wire import Json, Steps, given, milliseconds
 from rejoin.errors import Conflict, NotFound, WrongType
 
 _VALUE_TYPES = (str, bytes, int, float, list, tuple, dict, set, frozenset)
-_UNTYPED_OPERATIONS = ("remove", "expire", "persist")
 _ATTEMPTS_MAX = 1000
 
 
@@ -57,7 +64,10 @@ def writes(operations: Callable[Concatenate[Any, P], list[Json]]) -> Write[P]:
 
 
 def takes(steps: Callable[Concatenate[Any, P], Steps[T]]) -> Take[P, T]:
-    """The same for a write with a result: `steps` yields one operation, and is sent its result."""
+    """The same for a write with a result: `steps` yields one operation, and is sent its result.
+
+    The result also has the receipt's `exclusive`.
+    """
 
     @functools.wraps(steps)
     def method(self: Ref[Any, Mode], /, *args: P.args, **kwargs: P.kwargs) -> Any:
@@ -68,8 +78,9 @@ def takes(steps: Callable[Concatenate[Any, P], Steps[T]]) -> Take[P, T]:
 
         def commit_and_finish() -> Steps[Any]:
             receipt = yield from self._commit(operations)
+            result = receipt._answer["results"][0]
             try:
-                taking.send(receipt._answer["results"][0])
+                taking.send(result and result | {"exclusive": receipt.exclusive})
             except StopIteration as end:
                 return end.value
 
@@ -123,7 +134,7 @@ class Ref(Handle[M], Generic[T_co, M], hints.Refusals):
         return (yield from self._read("type", strict=False)) is not MISSING
 
     def expect(self: Ref[Any, Batch], value: object) -> None:
-        """Fail the commit with `Conflict` unless this node has `value` (or `MISSING`) here."""
+        """Fail the commit with `Conflict` unless the path has `value` (or is `MISSING`)."""
         if not isinstance(self._mode, Batch):
             raise WrongType("expect needs a transaction: `t[name].expect(value)`", self.path)
         self._mode.check_open()
@@ -176,6 +187,12 @@ class Ref(Handle[M], Generic[T_co, M], hints.Refusals):
         return [history.reason_of(told, told["path"]) for told in answer["reasons"]]
 
     @calls
+    def superseded(self) -> Steps[list[Superseded]]:
+        """Return the concurrent values at or below this path that lost. It needs no history."""
+        answer = yield self._request("why")
+        return [history.superseded_of(told) for told in answer["superseded"]]
+
+    @calls
     def at(self, version: Version) -> Steps[T_co]:
         """Return the value at an earlier version."""
         answer = yield self._request("at", version=version_text(version))
@@ -191,19 +208,19 @@ class Ref(Handle[M], Generic[T_co, M], hints.Refusals):
     @calls
     def undo(self, author: str | None = None) -> Steps[Reverted[M]]:
         """Undo the last write of `author` (default: the space's author) at this path."""
-        answer = yield self._fields | self._request("undo", author=author)
+        answer = yield command_fields(self._fields) | self._request("undo", author=author)
         return Reverted(self._mode, self._fields["space"], answer)
 
     @calls
     def redo(self, author: str | None = None) -> Steps[Reverted[M]]:
         """Redo the write that `author` last undid at this path."""
-        answer = yield self._fields | self._request("redo", author=author)
+        answer = yield command_fields(self._fields) | self._request("redo", author=author)
         return Reverted(self._mode, self._fields["space"], answer)
 
     @calls
     def erase(self, note: str | None = None) -> Steps[Receipt[M]]:
         """Make all members destroy the current and past values, including their histories."""
-        answer = yield self._fields | self._request("erase", note=note)
+        answer = yield command_fields(self._fields) | self._request("erase", note=note)
         return Receipt(self._mode, self._fields["space"], answer)
 
     def __bool__(self) -> bool:
@@ -252,35 +269,19 @@ class Ref(Handle[M], Generic[T_co, M], hints.Refusals):
         if not isinstance(batch, Batch):
             return self._mode.run(self._commit(operations))
         batch.check_open()
-        if self._inside or self._path not in batch.guarded or not self._needs_guard(operations):
-            if not (guard := self._guard(operations)):
-                batch.guarded.clear()
-            elif not self._inside:
-                batch.guarded.add(self._path)
-            batch.guards += guard
-            operations = [*guard, *operations]
         batch.operations += self._from_root(operations)
         return None
 
     def _commit(self, operations: list[Json], *conditions: Json) -> Steps[Receipt[Any]]:
         fields = self._fields | {"if": conditions} if conditions else self._fields
-        if guard := self._guard(operations):
-            operations = self._from_root([*guard, *operations])
-            return guards.commit_guarded(self._mode, fields, operations, guard)
         return commit(self._mode, fields, self._from_root(operations))
 
-    def _needs_guard(self, operations: list[Json]) -> bool:
-        if ":" not in self._path or self._path[-1] == ":" or not operations:
-            return False
-        return operations[0]["op"] not in _UNTYPED_OPERATIONS
-
-    def _guard(self, operations: list[Json]) -> list[guards.Guard]:
-        if not self._needs_guard(operations):
-            return []
-        return [guards.Guard(self, assigns=operations[0]["op"] in ("put", "set", "flag"))]
+    def _local(self) -> Ref[Any, M]:
+        """This reference, for a condition that only resolves a type or an index."""
+        return Ref(self._mode, {"exclusive": "local"} | self._fields, self._path, self._inside)
 
     def _modify(self, edit: Callable[[Any], tuple[list[Json], T]], what: str = "value") -> Steps[T]:
-        """Read, and commit the operations that `edit` returns unless this node has changed."""
+        """Read, and commit the operations that `edit` returns unless the value has changed."""
         attempts = 0
         while True:
             found = yield from self._read(what)
@@ -317,7 +318,7 @@ class Ref(Handle[M], Generic[T_co, M], hints.Refusals):
     def _read(self, what: str = "value", /, *, strict: bool = True, **fields: object) -> Steps[Any]:
         """The result of the admin command `read`, or `MISSING`.
 
-        With `strict`, a typed reference raises an error if its name holds only another type.
+        With `strict`, a typed reference raises an error if its name holds another type.
         """
         if self._inside and what in ("value", "type") and not fields:
             return (yield from self._read_inside())
@@ -329,17 +330,19 @@ class Ref(Handle[M], Generic[T_co, M], hints.Refusals):
         result, *occupied = answer["results"]
         if result:
             return result.get("value")
-        return (yield from self._read_other_type()) if any(occupied) else MISSING
+        if any(occupied):
+            yield from self._require_placeholder(occupied[0]["type"])
+        return MISSING
 
-    def _read_other_type(self) -> Steps[Any]:
-        """The value that this reference would begin with, if the name holds another type."""
-        [(kind, value)] = yield from guards.occupants([self])
-        wanted = split_type(self._path)[1]
-        if kind == wanted:  # converted since the first read
-            return (yield from self._read(strict=False))
-        if kind and not guards.converts(wanted, kind, value):
-            raise hints.other_type(self, kind)
-        return value or MISSING
+    def _require_placeholder(self, kind: str) -> Steps[None]:
+        """Raise an error unless the name's value of another type is empty, such as None or []."""
+        if kind in ("register", "list", "map"):
+            parent, _, name = split_type(self._path)
+            query = given(path=f"{parent}/{kind}:{name}", to=None if kind == "register" else 1)
+            answer = yield {"command": "read", "space": self._fields["space"], "paths": [query]}
+            if not any(result and result["value"] for result in answer["results"]):
+                return
+        raise hints.other_type(self, kind)
 
     def _read_inside(self) -> Steps[Any]:
         assert self._inside

@@ -36,7 +36,9 @@ class _Sequence(Sized[list[Any], M]):
     @writes
     def clear(self) -> list[Json]:
         """Remove all elements. Concurrent insertions of other nodes remain."""
-        return self._op("create") + self._removal() + self._op("create")  # the first has a guard
+        return (
+            self._op("create") + self._removal() + self._op("create")
+        )  # the first checks the type
 
     def __iadd__(self: _Sequence[Sync | Batch], elements: Iterable[Any]) -> Any:
         self._refuse_blocking("extend(elements)")
@@ -131,7 +133,7 @@ class List(_Sequence[M]):
                 return self._op("erase", index=chosen[-1], count=len(chosen)), None
             return [self._op("erase", index=one)[0] for one in chosen], None
 
-        self._mode.run(self._modify(erase, "value" if self._inside else "size"))
+        self._mode.run(self._local()._modify(erase, "value" if self._inside else "size"))
 
     def __setitem__(self: List[Sync | Batch], index: int, element: object) -> None:
         self._refuse_async("async with space.transaction() as t")
@@ -141,14 +143,11 @@ class List(_Sequence[M]):
             )
         if self[index]._is_same(element):  # `x[index] += [...]` has written already
             return
-        self._write(
-            self._op("insert", from_end=True, index=index, value=pack(element, self.path))
-            + self._op("erase", from_end=True, index=index if index < 0 else index + 1)
-        )
+        self._write(self._op("replace", from_end=True, index=index, value=pack(element, self.path)))
 
     @writes
     def put(self, elements: Iterable[object]) -> list[Json]:
-        """Set the elements, writing only what differs."""
+        """Assign the elements. Concurrent appends of other nodes remain."""
         return self._op("put", value=pack(list(elements), self.path))
 
     @writes
@@ -173,7 +172,7 @@ class List(_Sequence[M]):
 
     @takes
     def pop(self, index: int = -1) -> Steps[Any]:
-        """Remove and return an element. Two partitioned nodes may pop the same one."""
+        """Remove and return an element. Connected nodes never pop the same one."""
         result = yield self._op("pop", index=index)[0]
         if not result:
             raise OutOfRange("pop from an empty list", self.path)
@@ -188,4 +187,4 @@ class List(_Sequence[M]):
                 raise InvalidArgument(f"{element!r} is not in the list", self.path)
             return self._op("erase", index=elements.index(element)), None
 
-        return self._modify(erase)
+        return self._local()._modify(erase)

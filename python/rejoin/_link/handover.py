@@ -75,7 +75,7 @@ class Handover:
             ]
             try:
                 for chunk in _chunks(transfers):
-                    self._ask("apply", space=space, ops=chunk)
+                    self._ask("apply", space=space, ops=chunk, exclusive="local")
             except OutOfRange:  # the node granted some to a peer, or has just restarted
                 continue
             if transfers:
@@ -96,7 +96,7 @@ class Handover:
             self._ask("link", peer=peer, up=False)
         try:
             there_and_back = [{"op": "add", "path": counter, "amount": n} for n in (1, -1)]
-            self._ask("apply", space=space, ops=there_and_back)
+            self._ask("apply", space=space, ops=there_and_back, exclusive="local")
             time.sleep(_SEND_SECONDS)
         finally:
             for peer in peers:

@@ -59,8 +59,6 @@ class Batch(Mode):
         self.is_open = False
         self.operations: list[Json] = []
         self.conditions: list[Json] = []
-        self.guards: list[Any] = []
-        self.guarded: set[str] = set()  # the paths whose type cannot have changed since their guard
 
     def check_open(self) -> None:
         if not self.is_open:

@@ -7,7 +7,7 @@ from collections.abc import Generator, Iterable
 from typing import Any, TypeVar
 
 from rejoin._data.values import pack
-from rejoin.errors import Error, InvalidArgument, LimitExceeded, error_of
+from rejoin.errors import Error, InvalidArgument, LimitExceeded, OutOfRange, OutOfReach, error_of
 
 T = TypeVar("T")
 
@@ -57,6 +57,8 @@ def answer_of(line: bytes) -> Json:
 def error_in(answer: Json) -> Error:
     told = answer["error"]
     error = error_of(told["code"], told["message"], told["where"])
+    if isinstance(error, OutOfRange) and told.get("retryable"):
+        error = OutOfReach(error.message, error.where)
     error.answer = answer
     return error
 

@@ -89,6 +89,17 @@ class RejoinSessionStore(SessionStore):
         place = _session if key.get("subpath") is None else _transcript
         await place(self._space, key).delete()
 
+    async def erase_session(self, key: SessionListSubkeysKey) -> None:
+        """Make all members destroy a session, with its history, attachments and search entries.
+
+        That includes its subagents. Entries that another region appends concurrently remain.
+        """
+        await _session(self._space, key).erase()
+
+    async def erase_project(self, project_key: str) -> None:
+        """Erase all sessions of a project, including the history of deleted and expired ones."""
+        await self._space["claude"][project_key].erase()
+
     async def list_subkeys(self, key: SessionListSubkeysKey) -> list[str]:
         return await _session(self._space, key)["sub"].keys()
 

@@ -4,16 +4,21 @@ Entries name their parent, and the SDK reads one chain of parents. If two nodes 
 same entry concurrently, one branch would never be read again, so it is attached to the end of the
 other. A fork made by a node that already had the other branch is a rewind: it replaces the turns
 that it has seen, and only the concurrent turns of that branch are attached.
+
+If a joined branch has a tool call without a result, a note that is never stored answers it.
 """
 
 from __future__ import annotations
 
 import json
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from itertools import permutations
 from typing import Any
+from uuid import NAMESPACE_OID, uuid5
+
+from rejoin._adapters import UNKNOWN_OUTCOME
 
 
 @dataclass(eq=False)
@@ -49,6 +54,14 @@ class _Line:
         blocks = content if isinstance(content, list) else []
         return {str(b.get(key)) for b in blocks if isinstance(b, dict) and b.get("type") == kind}
 
+    def response(self) -> object:
+        """Identifies the model response. The CLI writes each of its blocks as a separate entry."""
+        message = self.entry["message"]
+        return message["id"] if isinstance(message.get("id"), str) else self
+
+    def calls(self) -> set[str]:
+        return self.blocks("tool_use", "id")
+
     def results(self) -> set[str]:
         return self.blocks("tool_result", "tool_use_id")
 
@@ -74,12 +87,16 @@ def entries_of(texts: list[str]) -> list[Any]:
     batches = _longest_copy_first([_batch_of(json.loads(text)) for text in texts])
     lines = _without_results_of_deleted_calls(_without_repeats(batches), batches)
     if len({batch.node for batch in batches}) > 1:
+        _reparent_children_of_notes(lines)
         for fork in _forks(lines):
             for one, other in permutations(fork, 2):
                 lines = _without_rewound_turns(lines, one, other)
+        joined: set[_Line] = set()
         for fork in reversed(_forks(lines)):  # inner forks first
             if len(sides := _concurrent_sides(fork)) > 1:
+                joined.update(_with_descendants(lines, [line for side in sides for line in side]))
                 lines = _join(lines, sides)
+        lines = _with_notes(lines, joined)
     return [line.entry for line in lines]
 
 
@@ -120,7 +137,7 @@ def _without_repeats(batches: list[_Batch]) -> list[_Line]:
 
 def _without_results_of_deleted_calls(lines: list[_Line], batches: list[_Batch]) -> list[_Line]:
     """One node deleted the transcript while another answered a tool call in it."""
-    calls = {call for line in lines for call in line.blocks("tool_use", "id")}
+    calls = {call for line in lines for call in line.calls()}
 
     def is_orphan(line: _Line) -> bool:
         batch = line.batch
@@ -223,6 +240,60 @@ def _prefer_successes(first: list[_Line], second: list[_Line]) -> None:
             line.entry = success.entry | {key: line.field(key) for key in ("uuid", "parentUuid")}
 
 
+def _note_id(parent: str | None) -> str:
+    return str(uuid5(NAMESPACE_OID, f"rejoin note after {parent!a}"))
+
+
+def _reparent_children_of_notes(lines: list[_Line]) -> None:
+    """A note disappears when the real result arrives, so no entry may depend on it."""
+    uuids = {line.field("uuid") for line in lines}
+    if missing := {line.parent() for line in lines} - uuids - {None}:
+        parents = {note: uuid for uuid in uuids if (note := _note_id(uuid)) in missing}
+        for line in lines:
+            _reparent(line, parents)
+
+
+def _with_notes(lines: list[_Line], joined: set[_Line]) -> list[_Line]:
+    """Answer the open calls in `joined`, after the last call or result of their model response."""
+    answered = {call for line in lines for call in line.results()}
+    responses: dict[str, object] = {}
+    ends: dict[object, _Line] = {}
+    for line in filter(joined.__contains__, lines):
+        responses.update((call, line.response()) for call in line.calls())
+        for call in line.calls() | line.results():
+            ends[responses.get(call)] = line
+    open_calls: dict[_Line, list[str]] = defaultdict(list)
+    for call in sorted(responses.keys() - answered):
+        open_calls[ends[responses[call]]].append(call)
+    parents: dict[str | None, str | None] = {}
+    result = []
+    for line in lines:
+        _reparent(line, parents)
+        result.append(line)
+        if line in open_calls:
+            result.append(note := _note_after(line, open_calls[line]))
+            parents[line.field("uuid")] = note.field("uuid")
+    return result
+
+
+def _note_after(line: _Line, calls: list[str]) -> _Line:
+    block = {"type": "tool_result", "content": UNKNOWN_OUTCOME, "is_error": True}
+    context = "sessionId", "isSidechain", "agentId", "cwd", "version", "timestamp"
+    entry = {key: line.entry[key] for key in context if key in line.entry} | {
+        "type": "user",
+        "uuid": _note_id(line.field("uuid")),
+        "parentUuid": line.field("uuid"),
+        "message": {"role": "user", "content": [block | {"tool_use_id": call} for call in calls]},
+    }
+    return _Line(entry, line.batch)
+
+
+def _reparent(line: _Line, parents: Mapping[Any, str | None]) -> None:
+    for key in "parentUuid", "logicalParentUuid":
+        if (parent := line.field(key)) and parent in parents:
+            line.entry[key] = parents[parent]
+
+
 def _splice_out(lines: list[_Line], is_unwanted: Callable[[_Line], bool]) -> list[_Line]:
     """Remove lines, and attach their children to their parents."""
     unwanted = set(filter(is_unwanted, lines))
@@ -230,9 +301,7 @@ def _splice_out(lines: list[_Line], is_unwanted: Callable[[_Line], bool]) -> lis
         return lines
     parents: dict[object, str | None] = {}
     for line in lines:
-        for key in "parentUuid", "logicalParentUuid":
-            if (parent := line.field(key)) and parent in parents:
-                line.entry[key] = parents[parent]
+        _reparent(line, parents)
         if line in unwanted:
             parents[line.field("uuid")] = line.parent()
     return [line for line in lines if line not in unwanted]

@@ -6,22 +6,12 @@ positions, and a summary hides a range of time. Concurrent events are adjusted t
 
 from __future__ import annotations
 
-import json
-from collections import defaultdict
-from contextlib import suppress
-from itertools import chain, combinations
-from operator import itemgetter
+from itertools import chain
 
 from google.adk.events import Event
-from google.genai.types import FunctionResponse
 
 from rejoin.google_adk._history import History
-
-_CONFIRMATION = "adk_request_confirmation"
-_NOT_RUN = (  # the errors with which the ADK answers instead of running a tool
-    "This tool call is rejected.",
-    "This tool call requires confirmation, please approve or reject.",
-)
+from rejoin.google_adk._responses import Responses, has_approval_without_request
 
 
 def conversation(history: History) -> list[Event]:
@@ -32,17 +22,20 @@ def conversation(history: History) -> list[Event]:
     rewinds = list(filter(_target, history.contested))
     for rewind in rewinds:
         events = _outside_rewind(events, rewind, history)
-    outranked, winners = _outranked_responses(_active(events), history)
+    responses = Responses(_active(events), history)
     return [
-        _without_responses(event, outranked[event.id]) if event.id in outranked else event
+        shown
         for event in events
-        if not _is_outdated_summary(event, rewinds + winners, history)
+        if not _is_outdated_summary(event, rewinds + responses.winners, history)
+        for shown in responses.shown_for(event)
     ]
 
 
 def needs_earlier_events(suffix: History) -> bool:
     """Whether the conversation in a complete suffix of a session depends on what precedes it."""
-    return bool(suffix.contested) and any(map(_target, suffix.events))
+    return bool(suffix.contested) and (
+        any(map(_target, suffix.events)) or has_approval_without_request(suffix)
+    )
 
 
 def _target(event: Event) -> str | None:
@@ -95,50 +88,3 @@ def _is_outdated_summary(event: Event, corrections: list[Event], history: Histor
         if other.timestamp <= span.end_timestamp and not other.actions.compaction
     )
     return any(history.are_concurrent(event, other) for other in chain(corrections, earlier))
-
-
-def _outranked_responses(
-    events: list[Event], history: History
-) -> tuple[dict[str, set[str | None]], list[Event]]:
-    """Return the calls of each event that have a better concurrent response, and those events."""
-    calls: dict[str | None, list[Event]] = defaultdict(list)  # some models reuse call IDs
-    responses: dict[tuple[str, str], list[tuple[int, Event]]] = defaultdict(list)
-    for event in events:
-        for call in event.get_function_calls():
-            calls[call.id].append(event)
-        for response in event.get_function_responses():
-            if response.id:
-                seen = (c.id for c in reversed(calls[response.id]) if history.has_seen(event, c))
-                responses[response.id, next(seen, "")].append((_rank(response), event))
-    outranked: dict[str, set[str | None]] = defaultdict(set)
-    winners = []
-    for (call_id, _), rivals in responses.items():
-        for (rank, event), (other_rank, other) in combinations(
-            sorted(rivals, key=itemgetter(0)), 2
-        ):
-            if rank < other_rank and history.are_concurrent(event, other):
-                outranked[event.id].add(call_id)
-                winners.append(other)
-    return outranked, winners
-
-
-def _rank(response: FunctionResponse) -> int:
-    """A success outranks the error of a tool, and both outrank a rejection."""
-    result = response.response or {}
-    if response.name == _CONFIRMATION:
-        with suppress(KeyError, TypeError, ValueError):  # the ADK's web client sends JSON text
-            result = dict(json.loads(result["response"]))
-        return 2 if result.get("confirmed") else 0
-    return 0 if result.get("error") in _NOT_RUN else 1 if result.get("error") else 2
-
-
-def _without_responses(event: Event, calls: set[str | None]) -> Event:
-    """The event stays even without content, because it may have changed the state."""
-    assert event.content and event.content.parts
-    parts = [
-        part
-        for part in event.content.parts
-        if not (part.function_response and part.function_response.id in calls)
-    ]
-    content = event.content.model_copy(update={"parts": parts}) if parts else None
-    return event.model_copy(update={"content": content})

@@ -18,7 +18,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 from datetime import timedelta
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from google.adk.errors.already_exists_error import AlreadyExistsError
 from google.adk.errors.session_not_found_error import SessionNotFoundError
@@ -34,8 +34,13 @@ from rejoin._data.ref import duration_ms
 from rejoin._link.wire import Json
 from rejoin.google_adk._history import Entry, History, complete_suffixes, heads
 from rejoin.google_adk._merge import conversation, needs_earlier_events
+from rejoin.google_adk._paging import Position, page_of
+
+if TYPE_CHECKING:  # new in ADK 2.18
+    from google.adk.sessions.base_session_service import ListSessionsConfig
 
 _WINDOW_MAX = 100_000  # below the limit of paths in one request
+_LISTED_PER_READ = 1000
 
 
 class _Stored(NamedTuple):
@@ -49,14 +54,15 @@ class _Stored(NamedTuple):
 class _Paths:
     def __init__(self, app: str, user: str = "", session: str = "") -> None:
         self.users = rejoin.path("adk", app, "users")
-        self.sessions = self.users + rejoin.path(user, "sessions")
+        self.user = self.users + rejoin.path(user)
+        self.sessions = self.user + "/sessions"
         self.session = self.sessions + rejoin.path(session)
         self.events = self.session + "/events"
         self.order = self.session + "/log:order"
         self.updated = self.session + "/register:updated"
         self.states = {  # by the prefix of their keys
             State.APP_PREFIX: rejoin.path("adk", app, "state"),
-            State.USER_PREFIX: self.users + rejoin.path(user, "state"),
+            State.USER_PREFIX: self.user + "/state",
             "": self.session + "/state",
         }
 
@@ -126,38 +132,33 @@ class RejoinSessionService(BaseSessionService):
     async def list_sessions(
         self, *, app_name: str, user_id: str | None = None
     ) -> ListSessionsResponse:
-        paths = _Paths(app_name)
-        if user_id is None:
-            (users,) = await self._read({"path": paths.users, "as": "names"})
-        else:
-            users = [user_id]
-        sessions = []
-        for user in users or ():
-            paths = _Paths(app_name, user)
-            times, states, of_app, of_user = await self._read(
-                {"path": paths.sessions, "each": {"path": "/register:updated"}},
-                {"path": paths.sessions, "each": {"path": "/state"}},
-                paths.states[State.APP_PREFIX],
-                paths.states[State.USER_PREFIX],
-            )
-            sessions += [
-                Session(
-                    id=name,
-                    app_name=app_name,
-                    user_id=user,
-                    state=_state(of_app, of_user, states.get(name)),
-                    last_update_time=updated,
-                )
-                for name, updated in (times or {}).items()
-                if updated is not None
-            ]
-        sessions.sort(key=lambda session: (session.last_update_time, session.user_id, session.id))
-        return ListSessionsResponse(sessions=sessions)
+        positions = await self._positions(app_name, user_id)
+        return ListSessionsResponse(sessions=await self._without_events(app_name, positions))
+
+    async def list_sessions_advanced(
+        self, *, app_name: str, user_id: str | None = None, config: ListSessionsConfig | None = None
+    ) -> ListSessionsResponse:
+        """List sessions, most recently updated first. A page token is valid in every region."""
+        size, token = (config.page_size, config.page_token) if config else (None, None)
+        page, token = page_of(await self._positions(app_name, user_id), user_id, size, token)
+        sessions = await self._without_events(app_name, page)
+        return ListSessionsResponse(sessions=sessions, next_page_token=token)
 
     async def delete_session(self, *, app_name: str, user_id: str, session_id: str) -> None:
         """Delete the session. Events that another region appends concurrently are kept."""
         session = _Paths(app_name, user_id, session_id.strip()).session
         await self._space.node.run(self._space.apply([{"op": "remove", "path": session}]))
+
+    async def erase_session(self, *, app_name: str, user_id: str, session_id: str) -> None:
+        """Make all members destroy the session, with its history, attachments and search entries.
+
+        App and user state stay, and so do events that another region appends concurrently.
+        """
+        await self._space["adk"][app_name]["users"][user_id]["sessions"][session_id.strip()].erase()
+
+    async def erase_user(self, *, app_name: str, user_id: str) -> None:
+        """Erase the user's state and all sessions in this app, even deleted and expired ones."""
+        await self._space["adk"][app_name]["users"][user_id].erase()
 
     async def get_user_state(self, *, app_name: str, user_id: str) -> dict[str, Any]:
         (stored,) = await self._read(_Paths(app_name, user_id).states[State.USER_PREFIX])
@@ -171,6 +172,33 @@ class RejoinSessionService(BaseSessionService):
         """Store all of the events or none. An event whose ID is already stored is skipped."""
         await self._store(session, events)
         return [await BaseSessionService.append_event(self, session, event) for event in events]
+
+    async def _positions(self, app: str, user: str | None) -> list[Position]:
+        """Return the sessions of one user, or of all, in the order of their last updates."""
+        times = {"path": "/sessions", "each": {"path": "/register:updated"}}
+        if user is None:
+            (users,) = await self._read({"path": _Paths(app).users, "each": times})
+        else:
+            users = {user: (await self._read(times | {"path": _Paths(app, user).sessions}))[0]}
+        return sorted(
+            Position(updated, user_id, session_id)
+            for user_id, sessions in (users or {}).items()
+            for session_id, updated in (sessions or {}).items()
+            if updated is not None
+        )
+
+    async def _without_events(self, app: str, positions: list[Position]) -> list[Session]:
+        sessions = []
+        for start in range(0, len(positions), _LISTED_PER_READ):
+            batch = positions[start : start + _LISTED_PER_READ]
+            scopes = [_Paths(app, each.user_id, each.id).states.values() for each in batch]
+            paths = list({path for scope in scopes for path in scope})
+            states = dict(zip(paths, await self._read(*paths), strict=True))
+            sessions += [
+                Session(app_name=app, state=_state(*map(states.get, scope)), **each._asdict())
+                for each, scope in zip(batch, scopes, strict=True)
+            ]
+        return sessions
 
     async def _load(self, paths: _Paths, recent: int | None) -> _Stored | None:
         """Read all events, or at least the `recent` last ones."""

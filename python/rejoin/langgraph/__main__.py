@@ -1,104 +1,159 @@
-"""Copy the threads of a SQLite or Postgres saver into a node. The source is not modified."""
+"""Copy, export and upgrade LangGraph threads."""
 
 from __future__ import annotations
 
 import argparse
-import os
-import sqlite3
+import logging
 import sys
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
-from pathlib import Path
-from typing import Any
+from collections.abc import Sequence
+from contextlib import ExitStack
 
-import ormsgpack
-from langgraph.checkpoint.base import BaseCheckpointSaver
-from langgraph.checkpoint.serde.base import SerializerProtocol
-from langgraph.checkpoint.serde.encrypted import EncryptedSerializer
-from langgraph.checkpoint.serde.jsonplus import JsonPlusSerializer
+from langgraph.store.base import BaseStore
 
 import rejoin
-from rejoin._link.address import is_url
-from rejoin.langgraph import RejoinSaver, copy_threads
+from rejoin.langgraph import RejoinSaver, RejoinStore, copy_store, export_threads
+from rejoin.langgraph._copy import opening
+from rejoin.langgraph._copy.store import has_embeddings, has_items
+from rejoin.langgraph._copy.threads import ThreadCopy, all_threads
 
-_THREADS = "SELECT DISTINCT thread_id FROM checkpoints"
-
-_Source = Iterator[tuple[BaseCheckpointSaver[Any], list[str]]]
-
-
-@contextmanager
-def _sqlite(file: str, serde: SerializerProtocol) -> _Source:
-    try:
-        from langgraph.checkpoint.sqlite import SqliteSaver
-    except ImportError:
-        sys.exit("to read SQLite, run `pip install langgraph-checkpoint-sqlite`")
-    try:
-        uri = Path(file).absolute().as_uri() + "?mode=ro"
-        with closing(sqlite3.connect(uri, uri=True)) as connection:
-            threads = [row[0] for row in connection.execute(_THREADS)]
-            yield SqliteSaver(connection, serde=serde), threads
-    except sqlite3.Error as error:
-        sys.exit(f"{file}: cannot be read as a SqliteSaver database: {error}")
+_NODE = "a node's directory, where it is started if necessary, or its URL"
+_TYPESCRIPT_ROOT = "/langgraph.js"
 
 
-@contextmanager
-def _postgres(url: str, serde: SerializerProtocol) -> _Source:
-    try:
-        import psycopg
-        from langgraph.checkpoint.postgres import PostgresSaver
-    except ImportError:
-        sys.exit("to read Postgres, run `pip install langgraph-checkpoint-postgres psycopg`")
-    try:
-        with psycopg.connect(url, autocommit=True, row_factory=psycopg.rows.dict_row) as connection:
-            threads = [row["thread_id"] for row in connection.execute(_THREADS)]
-            yield PostgresSaver(connection, serde=serde), threads
-    except psycopg.Error as error:
-        sys.exit(f"the database of the Postgres saver cannot be read: {error}")
+def _copy(given: argparse.Namespace, stack: ExitStack) -> None:
+    serde, is_export = opening.opaque_serializer(), opening.is_node(given.source)
+    database = given.target if is_export else given.source
+    if opening.is_node(database):
+        sys.exit("the target of a copy from a node must be a SQLite file or postgresql://...")
+
+    def open_database(place: str) -> opening.Opened:
+        return stack.enter_context(opening.open_database(place, serde, read_only=not is_export))
+
+    if is_export:
+        node = stack.enter_context(opening.open_node(given.source, must_exist=True))
+        own = RejoinSaver(_python_threads(node, given.space), serde=serde)
+        threads = _selected(own.threads(), given.thread)
+        other, other_store = open_database(database)
+    else:
+        other, other_store = open_database(database)
+        threads = _selected(all_threads(other), given.thread)
+        node = stack.enter_context(opening.open_node(given.target, must_exist=False))
+        own = RejoinSaver(node.space(given.space), serde=serde)
+    source, target = (own, other) if is_export else (other, own)
+    copy = ThreadCopy(source, target, given.restore_deleted)
+    for thread in threads:
+        copy.add(thread)
+    print(f"threads: {len(threads)}, new checkpoints: {copy.checkpoints}")
+    if copy.deleted:
+        print(f"threads that stay deleted in the target: {copy.deleted} (see --restore-deleted)")
+    if not given.thread:
+        other_store = open_database(given.store)[1] if given.store else other_store
+        _copy_items(given, node, other_store, is_export=is_export)
+    copy.finish()
 
 
-def _serializer() -> SerializerProtocol:
-    """Leaves objects as their bytes: the application's classes are neither needed nor run."""
-    serde = JsonPlusSerializer(__unpack_ext_hook__=ormsgpack.Ext)
-    if "LANGGRAPH_AES_KEY" in os.environ:
-        return EncryptedSerializer.from_pycryptodome_aes(serde)
-    return serde
+def _copy_items(
+    given: argparse.Namespace, node: rejoin.Node[rejoin.Sync], other: BaseStore, *, is_export: bool
+) -> None:
+    if not (_has_space(node, given.store_space) if is_export else has_items(other)):
+        where = f"the space {given.store_space!r}" if is_export else "the database"
+        print(f"no items in {where} (see {'--store-space' if is_export else '--store'})")
+        return
+    own = RejoinStore(node.space(given.store_space))
+    source, target = (own, other) if is_export else (other, own)
+    count = copy_store(source, target, restore_deleted=given.restore_deleted)
+    print(f"new or changed items: {count}")
+    if count and has_embeddings(source):
+        print(
+            "to search these items by meaning, call rejoin.langgraph.copy_store with a target"
+            " that has your `index`: this command cannot compute embeddings"
+        )
 
 
-def main(arguments: list[str] | None = None) -> None:
+def _export(given: argparse.Namespace, stack: ExitStack) -> None:
+    # It warns of each class of the application, which is exported as its fields.
+    logging.getLogger("langgraph.checkpoint.serde.jsonplus").setLevel(logging.ERROR)
+    node = stack.enter_context(opening.open_node(given.node, must_exist=True))
+    saver = RejoinSaver(_python_threads(node, given.space), serde=opening.strict_serializer())
+    sys.stdout.buffer.writelines(export_threads(saver, _selected(saver.threads(), given.thread)))
+
+
+def _create_rights(given: argparse.Namespace, stack: ExitStack) -> None:
+    node = stack.enter_context(opening.open_node(given.node, must_exist=True))
+    saver = RejoinSaver(_python_threads(node, given.space), serde=opening.opaque_serializer())
+    print(f"paused threads that got a right to resume: {len(saver.create_rights())}")
+
+
+def _has_space(node: rejoin.Node[rejoin.Sync], name: str) -> bool:
+    return any(each["name"] == name for each in node.call("spaces", prefix=name, limit=1)["spaces"])
+
+
+def _python_threads(node: rejoin.Node[rejoin.Sync], name: str) -> rejoin.Space[rejoin.Sync]:
+    if not _has_space(node, name):
+        sys.exit(f"the node has no space {name!r}; name the space of the threads with --space")
+    space = node.space(name)
+    if space.call("read", paths=[{"path": _TYPESCRIPT_ROOT, "as": "type"}])["results"][0]:
+        print("the threads that LangGraph.js has stored in this space are omitted", file=sys.stderr)
+    return space
+
+
+def _selected(threads: list[str], wanted: list[str] | None) -> list[str]:
+    if unknown := set(wanted or ()) - set(threads):
+        sys.exit(f"the source has no thread {min(unknown)!r}")
+    return wanted or threads
+
+
+def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="python -m rejoin.langgraph",
         description=__doc__,
         epilog="If LANGGRAPH_AES_KEY is set, threads are decrypted and encrypted with that key.",
     )
-    parser.add_argument("source", help="a SQLite file, or postgresql://...")
-    parser.add_argument(
-        "directory",
-        help="the node's directory, where it is started if necessary, or its URL",
+    commands = parser.add_subparsers(required=True, metavar="COMMAND")
+
+    def command(name: str, summary: str, run: object) -> argparse.ArgumentParser:
+        added = commands.add_parser(name, help=summary, description=summary, epilog=parser.epilog)
+        added.add_argument("--space", default="threads", help="the space (default: threads)")
+        added.set_defaults(run=run)
+        return added
+
+    summary = "Copy threads and the store between a database and a node (the default)"
+    copy = command("copy", summary, _copy)
+    copy.add_argument("source", help=f"a SQLite file, postgresql://..., or {_NODE}")
+    copy.add_argument("target", help="a node if the source is a database, and otherwise a database")
+    copy.add_argument("--store", help="the database of the store (default: that of the threads)")
+    copy.add_argument(
+        "--store-space", default="memory", help="the space of the store (default: memory)"
     )
-    parser.add_argument("--space", default="threads", help="the target space (default: threads)")
-    parser.add_argument(
-        "--thread", action="append", help="copy only this thread; can be given several times"
+    copy.add_argument(
+        "--restore-deleted", action="store_true", help="copy again what the target has deleted"
     )
-    given = parser.parse_args(arguments)
-    read = _postgres if given.source.startswith(("postgres://", "postgresql://")) else _sqlite
+    export = command("export", "Print the state of each thread as a line of JSON", _export)
+    summary = "Create the right to resume each paused thread that has none"
+    for each in export, command("create-rights", summary, _create_rights):
+        each.add_argument("node", help=_NODE)
+    for each in copy, export:
+        each.add_argument(
+            "--thread", action="append", help="include only this thread; can be given several times"
+        )
+    is_named = not arguments or arguments[0] in (*commands.choices, "-h", "--help")
+    return parser.parse_args(arguments if is_named else ["copy", *arguments])
+
+
+def main(arguments: Sequence[str] | None = None) -> None:
+    given = _parse(sys.argv[1:] if arguments is None else arguments)
     try:
-        serde = _serializer()
-        with read(given.source, serde) as (source, threads):
-            if unknown := set(given.thread or ()) - set(threads):
-                sys.exit(f"the source has no thread {min(unknown)!r}")
-            threads = given.thread or threads
-            reach = rejoin.connect if is_url(given.directory) else rejoin.open
-            with reach(given.directory) as node:
-                target = RejoinSaver(node.space(given.space), serde=serde)
-                copied = copy_threads(source, target, threads)
+        with ExitStack() as stack:
+            given.run(given, stack)
     except rejoin.Error as error:
         sys.exit(str(error))
+    except BrokenPipeError:  # as with `| head`
+        sys.exit(1)
     except (NotImplementedError, ValueError) as error:
         sys.exit(
-            f"cannot decode the checkpoints ({error}): check LANGGRAPH_AES_KEY, or call"
-            " rejoin.langgraph.copy_threads with savers that use your serializer"
+            f"cannot decode the checkpoints ({error}): check LANGGRAPH_AES_KEY, or call the"
+            " functions of rejoin.langgraph with savers that use your serializer"
         )
-    print(f"threads: {len(threads)}, new checkpoints: {copied}")
 
 
 if __name__ == "__main__":

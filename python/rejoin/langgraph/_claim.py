@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from secrets import token_urlsafe
 
 import rejoin
 from rejoin import Steps
 from rejoin._http.waits import Waits
 from rejoin.langgraph._gate import Gate, Stopped
+from rejoin.langgraph._lease import Held, Lease
 from rejoin.langgraph._resume import held_elsewhere
-from rejoin.langgraph._saver import RejoinSaver
 from rejoin.langgraph._threads.rights import Observed, Recorded, Right
 from rejoin.langgraph._waits import Send, pauses
 
@@ -25,60 +24,65 @@ class Claim:
     """
 
     def __init__(
-        self,
-        saver: RejoinSaver,
-        thread: str,
-        right: Right,
-        seen: Observed,
-        answer: Recorded,
-        timeout: float,
+        self, lease: Lease, right: Right, seen: Observed, answer: Recorded, timeout: float
     ) -> None:
-        self._saver = saver
-        self._thread = thread
-        self._right = right
-        self._seen = seen
+        self._lease = lease
+        self.right = right
+        self.seen = seen
         self._answer = answer
         self._timeout = timeout
-        self._id = token_urlsafe(9)
-        self._node = ""
-        self.gate = Gate(self._spend)
+        self.gate = Gate(self.spend)
 
     def record(self, deadline: float) -> Waits[None]:
-        self._node = yield Send(self._saver, self._saver._requests.node_name())
-        yield from self._at_holder(lambda: self._right.record(self._seen, self._answer), deadline)
+        lease, seen = self._lease, self.seen
+        lease.node = yield Send(lease.saver, lease.saver._requests.node_name())
+        # With a lease, a new answer takes effect even if its worker dies before the step.
+        term = lease.term() if seen.amount and self._answer.answer else None
+        yield from self._at_holder(lambda: self.right.record(seen, self._answer, term), deadline)
+        lease.held = Held(self.right, None) if term else None
 
-    def give_back(self, *, keep_answer: bool) -> Waits[None]:
-        yield Send(self._saver, self._right.give_back(self._id, keep_answer=keep_answer))
-
-    def _spend(self) -> Waits[None]:
+    def spend(self) -> Waits[None]:
         return self._at_holder(
-            lambda: self._right.spend(self._seen, self._answer, self._node, self._id),
+            lambda: self.right.spend(self.seen, self._answer, self._lease.start(self.right)),
             time.monotonic() + self._timeout,
         )
 
     def _at_holder(self, transition: Callable[[], Steps[None]], deadline: float) -> Waits[None]:
-        """Repeats a transition until it reaches the node that holds the right.
-
-        No other request comes between most attempts, so they reach every node of a load balancer.
-        """
-        ask_at = 0.0
-        for pause in pauses():
+        def unless_stopped() -> Steps[None]:
             if self.gate.is_closed:
                 raise Stopped
-            try:
-                yield Send(self._saver, transition())
-                return
-            except rejoin.Conflict:
-                yield Send(self._saver, self._right.withdraw())
-                raise
-            except rejoin.OutOfRange:
-                now = time.monotonic()
-            if now >= deadline:
-                break
-            if now >= ask_at:
-                ask_at = now + _ASK_AGAIN_SECONDS
-                yield Send(self._saver, self._right.ask(deadline - now))
-            yield pause
-        yield Send(self._saver, self._right.withdraw())
-        holder = yield Send(self._saver, self._right.holder())
-        raise held_elsewhere(self._thread, holder, self._node)
+            return transition()
+
+        return at_holder(self._lease, self.right, not self.seen.amount, unless_stopped, deadline)
+
+
+def at_holder(
+    lease: Lease,
+    right: Right,
+    is_spent: bool,
+    transition: Callable[[], Steps[None]],
+    deadline: float,
+) -> Waits[None]:
+    """Repeats a transition until it reaches the node that holds the right.
+
+    No other request comes between most attempts, so they reach every node of a load balancer.
+    """
+    saver, ask_at = lease.saver, 0.0
+    for pause in pauses():
+        try:
+            yield Send(saver, transition())
+            return
+        except rejoin.Conflict:
+            yield Send(saver, right.withdraw())
+            raise
+        except rejoin.OutOfRange:
+            now = time.monotonic()
+        if now >= deadline:
+            break
+        if now >= ask_at:
+            ask_at = now + _ASK_AGAIN_SECONDS
+            yield Send(saver, right.ask(is_spent, deadline - now))
+        yield pause
+    yield Send(saver, right.withdraw())
+    holder = yield Send(saver, right.holder(is_spent))
+    raise held_elsewhere(lease.thread, holder, lease.node)

@@ -7,18 +7,17 @@ import threading
 from collections.abc import AsyncIterator, Callable
 from copy import copy
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from langchain_core.runnables import Runnable
 from langchain_core.runnables.config import run_in_executor
 from langgraph._internal._runnable import RunnableCallable
 from langgraph.errors import GraphBubbleUp
-from langgraph.pregel import Pregel
+from langgraph.pregel._read import PregelNode
 
 from rejoin import Steps
 from rejoin._http import waits
-
-G = TypeVar("G", bound=Pregel[Any, Any, Any, Any])
+from rejoin.langgraph._nodes import WITHOUT_EFFECTS, G, rebound, runs_like, with_nodes
 
 
 class Stopped(GraphBubbleUp):
@@ -43,6 +42,7 @@ class Gate:
         self._is_open = False
         self.is_closed = False
         self.was_entered = False
+        self.may_have_acted = False
         self.has_checkpoint = False
         """Whether the run has begun to write a root checkpoint."""
 
@@ -59,11 +59,12 @@ class Gate:
         if self.task and not self.task.done():
             await asyncio.shield(self.task)  # the outcome decides whether to give the right back
 
-    def enter(self) -> None:
+    def enter(self, *, has_effects: bool = True) -> None:
         with self._entering:
             if not self.was_entered and (self.is_closed or not self._is_open):
                 raise Stopped
             self.was_entered = True
+            self.may_have_acted |= has_effects
 
     def close(self) -> None:
         """From now on, `was_entered` does not change."""
@@ -93,32 +94,25 @@ class Gate:
 
 def gated(graph: G, gate: Gate) -> G:
     """Returns a copy of the graph with the gate as close to each node's own code as possible."""
-    graph = copy(graph)
-    graph.nodes = {name: copy(node) for name, node in graph.nodes.items()}
-    for node in graph.nodes.values():
-        vars(node).pop("node", None)  # caches the sequence of `bound` and the writers
+
+    def gate_node(name: str, node: PregelNode) -> PregelNode:
         bound: Any = node.bound
-        if _runs_like(bound, RunnableCallable):
-            node.bound = _gated_function(bound, gate)
-        elif _runs_like(bound, Pregel):
-            node.bound = gated(bound, gate)
-        elif node.node:
-            vars(node)["node"] = _GatedRunnable(node.node, gate)
-    return graph
+        if runs_like(bound, RunnableCallable):
+            return rebound(node, _gated_function(bound, gate, name not in WITHOUT_EFFECTS))
+        if runnable := node.node:
+            node = copy(node)
+            vars(node)["node"] = _GatedRunnable(runnable, gate)
+        return node
+
+    return with_nodes(graph, gate_node)
 
 
-def _runs_like(runnable: Any, kind: Any) -> bool:
-    return all(
-        getattr(type(runnable), name) is getattr(kind, name) for name in ("invoke", "ainvoke")
-    )
-
-
-def _gated_function(original: RunnableCallable, gate: Gate) -> RunnableCallable:
+def _gated_function(original: RunnableCallable, gate: Gate, has_effects: bool) -> RunnableCallable:
     function: Any = original.func
     coroutine: Any = original.afunc
 
     def entering(*args: Any, **kwargs: Any) -> Any:
-        gate.enter()
+        gate.enter(has_effects=has_effects)
         return function(*args, **kwargs)
 
     def call(*args: Any, **kwargs: Any) -> Any:
@@ -132,7 +126,7 @@ def _gated_function(original: RunnableCallable, gate: Gate) -> RunnableCallable:
         if isinstance(coroutine, partial) and coroutine.func is run_in_executor:
             # The function has not started while it waits for a thread.
             return await run_in_executor(None, entering, *args, **kwargs)
-        gate.enter()
+        gate.enter(has_effects=has_effects)
         return await coroutine(*args, **kwargs)
 
     result = copy(original)

@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, TypeVar
 
 import rejoin
 from rejoin import Steps
 from rejoin._adapters import checked_space
+from rejoin._data.commit import command_fields
 from rejoin._link.status import space_status
 
 Json = dict[str, Any]
 T = TypeVar("T")
 
+_EVENTS_PER_PAGE = 1000
 _SMALL_REQUEST_BYTES = 100_000  # a node accepts memory_max / 256, which is at least 156 KB
 
 
@@ -59,14 +61,32 @@ class Requests:
         request = {"command": "apply", **self._fields, "ops": operations, "if": conditions}
         yield {**request, "wait": {"durable": True}}
 
+    def erase(self, paths: Sequence[str]) -> Steps[None]:
+        """Only the last request waits, and so covers the others."""
+        for path in paths:
+            wait = {} if path is paths[-1] else {"wait": {"durable": False}}
+            yield {"command": "erase", **command_fields(self._fields), "path": path, **wait}
+
+    def replay(self, path: str, note: Callable[[Json], None]) -> Steps[None]:
+        """Passes on the writes at a path in this node's history, if it keeps one, oldest first."""
+        request = {"command": "feed", "space": self.space, "path": path, "limit": _EVENTS_PER_PAGE}
+        try:
+            page = yield request
+        except rejoin.InvalidArgument:
+            return
+        while page["steps"]:
+            for write in (write for step in page["steps"] for write in step.get("writes", ())):
+                note(write)
+            page = yield {**request, "cursor": page["cursor"]}
+
     def node_name(self) -> Steps[str]:
         """The name of the node that serves the requests now. A failover changes it."""
         return str((yield {"command": "hello"})["name"])
 
-    def catch_up(self, timeout_ms: int, members_timeout_ms: int) -> Steps[list[str]]:
+    def catch_up(self, timeout_ms: int, members_timeout_ms: int, outcome: str) -> Steps[list[str]]:
         """Waits until the members have what is here, and what they had by then is here.
 
-        Gives the names of the members with which that has failed.
+        Gives the names of the members with which that has failed. Errors begin with `outcome`.
         """
         members = (yield {"command": "members"})["all_members"]
         if absent := [each["name"] for each in members if each["life"] in ("dead", "suspected")]:
@@ -82,7 +102,7 @@ class Requests:
                 now = yield from space_status(self.space)
                 if now["node"] != here["node"]:
                     raise rejoin.Unavailable(
-                        "nothing was pruned, because the requests reached different nodes; "
+                        f"{outcome}, because the requests reached different nodes; "
                         "connect to one node's own URL instead of a load balancer"
                     )
                 there = next(peer["applied"] for peer in now["peers"] if peer["name"] == name)
@@ -99,7 +119,7 @@ class Requests:
             answer = yield {**wait, "command": "wait_members", "timeout_ms": members_timeout_ms}
         except rejoin.InvalidArgument:
             raise rejoin.Unavailable(
-                "nothing was pruned, because this node is not a member; prune on a member"
+                f"{outcome}, because this node is not a member; connect to a member"
             ) from None
         return list(answer["absent"])
 

@@ -6,7 +6,7 @@ from typing import Literal
 
 import rejoin
 
-Reason = Literal["not_arrived", "held_elsewhere", "started", "resumed", "no_right"]
+Reason = Literal["not_arrived", "held_elsewhere", "running", "started", "resumed", "no_right"]
 
 _OVERRIDE = "call saver.take_over(config) and retry"
 
@@ -49,12 +49,23 @@ def held_elsewhere(thread: str, holder: str | None, node: str) -> ResumeRefused:
     return _refusal(thread, "held_elsewhere", message, holder)
 
 
-def started(thread: str, node: str) -> ResumeRefused:
-    message = (
-        f"a run connected to node {node} has already resumed this checkpoint, so the approved step"
-        f" may have started; if that run has stopped and the step is safe to repeat, {_OVERRIDE}"
+def running(thread: str, node: str | None) -> ResumeRefused:
+    message = "another run is executing this step, and its lease has not ended; retry later"
+    return _refusal(thread, "running", message, node)
+
+
+def started(thread: str, node: str | None, *, can_decide: bool = True) -> ResumeRefused:
+    advice = (
+        "find out what happened, and call rejoin.langgraph.decide"
+        if can_decide
+        else f"if the step is safe to repeat, {_OVERRIDE}"
     )
+    message = f"a run has stopped in this step, which may have started; {advice}"
     return _refusal(thread, "started", message, node)
+
+
+def not_stalled(thread: str) -> ResumeRefused:
+    return _refusal(thread, "resumed", "the step is no longer stalled")
 
 
 def resumed(thread: str, *, has_id: bool = True) -> ResumeRefused:
@@ -69,8 +80,8 @@ def resumed(thread: str, *, has_id: bool = True) -> ResumeRefused:
 
 def no_right(thread: str) -> ResumeRefused:
     message = (
-        "this checkpoint has no right to resume: it was copied, or written without resume_once; if"
-        f" it is safe to continue, {_OVERRIDE}"
+        "this checkpoint has no right to resume: it was copied, or written without resume_once;"
+        f" call saver.create_rights() once or, if it is safe to continue, {_OVERRIDE}"
     )
     return _refusal(thread, "no_right", message)
 
@@ -78,6 +89,6 @@ def no_right(thread: str) -> ResumeRefused:
 def _refusal(thread: str, reason: Reason, message: str, holder: str | None = None) -> ResumeRefused:
     error = ResumeRefused(message, f"thread {thread}")
     error.reason, error.holder = reason, holder
-    error.retryable = reason in ("not_arrived", "held_elsewhere")
-    error.resumed = reason in ("started", "resumed")
+    error.retryable = reason in ("not_arrived", "held_elsewhere", "running")
+    error.resumed = reason in ("running", "started", "resumed")
     return error

@@ -2,45 +2,38 @@
 
 from __future__ import annotations
 
-import logging
-from collections.abc import Callable, Mapping
+import time
+from contextlib import suppress
 from copy import copy
-from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from langchain_core.runnables import RunnableConfig
-from langgraph.checkpoint.serde.types import ERROR
+from langgraph import errors
 from langgraph.types import Command
 
 import rejoin
 from rejoin._http.waits import Waits
-from rejoin.langgraph._continuation import Continuation, Pause
+from rejoin.langgraph._claim import at_holder
+from rejoin.langgraph._continuation import Continuation, Recovery
 from rejoin.langgraph._gate import Gate, gated
+from rejoin.langgraph._head import Head, Options, Pause
+from rejoin.langgraph._lease import Held, Lease
 from rejoin.langgraph._merge.ancestry import Graph
-from rejoin.langgraph._merge.branches import Merger, saver_of
-from rejoin.langgraph._merge.pending import may_have_tasks, open_interrupts
-from rejoin.langgraph._merge.report import Merged
-from rejoin.langgraph._merge.tool_calls import field
-from rejoin.langgraph._merge.updates import listed
+from rejoin.langgraph._merge.branches import saver_of
+from rejoin.langgraph._outcomes import with_outcomes
 from rejoin.langgraph._resume import ResumeRefused
 from rejoin.langgraph._threads import run_state
-from rejoin.langgraph._threads.layout import config_of, place_of, root_checkpoint
-from rejoin.langgraph._waits import InThread
-
-_log = logging.getLogger("rejoin.langgraph")
-
-
-@dataclass(frozen=True)
-class Options:
-    on_merge: Callable[[Merged], object] | None
-    resume_once: bool
-    resume_timeout: float
+from rejoin.langgraph._threads.layout import place_of, root_checkpoint
+from rejoin.langgraph._tools import with_guarded_tools
+from rejoin.langgraph._turn import close_calls
+from rejoin.langgraph._waits import InThread, Send
 
 
 class Run:
     """After `begin`, the caller passes `input` and `additions` to `graph`, and then calls `end`.
 
-    It repeats all three if `end` returns True. A state update has no input.
+    It repeats all three if `end` sets `is_overtaken`. A state update has no input.
     """
 
     def __init__(
@@ -51,6 +44,7 @@ class Run:
         given: Any = None,
         *,
         is_update: bool = False,
+        has_breakpoints: bool = False,
     ) -> None:
         self._saver = copy(saver_of(graph))
         self._saver._creates_rights = options.resume_once
@@ -59,135 +53,136 @@ class Run:
         self._options = options
         self._config = config
         self._is_update = is_update
-        self._thread = place_of(config)[0]
-        self._addressed = root_checkpoint(config)  # time travel neither needs nor causes a merge
+        self._head = Head(self._graph, options, place_of(config)[0], root_checkpoint(config))
         self._continuation: Continuation | None = None
+        self.lease = Lease(self._graph, self._head.thread, options.lease)
+        # Recovery would not know the breakpoints of this call, and would pass them.
+        self.lease.is_moving = not (is_update or has_breakpoints)
+        self.lease.leaves_approvals = has_breakpoints
         self.input = given
         self.additions: dict[str, Any] = {}
         """To the run's `configurable`."""
         self.gate: Gate | None = None
+        self.is_overtaken = False
+        """Whether the run has done nothing, because another one changed the thread."""
 
     def begin(self) -> Waits[None]:
-        options, given = self._options, self.input
+        given, head = self.input, self._head
+        self.is_overtaken = False
         if not self._continuation:
-            if self._is_update and (not options.resume_once or place_of(self._config)[1]):
-                yield InThread(lambda: self._merge(frozenset()))
-                return self._pin(None)
-            is_new_input = not (given is None or isinstance(given, Command))
+            if self._is_update and (not self._options.resume_once or place_of(self._config)[1]):
+                yield InThread(head.merge)
+                return self._prepare(None)
+            is_new_input = not (given is None or isinstance(given, (Command, Recovery)))
             if is_new_input and (yield InThread(self._begin_turn)):
                 return
             # An update creates a checkpoint with a new right, so it has to spend the old one too.
-            self._continuation = Continuation(
-                self._saver,
-                self._thread,
-                given,
-                self._look,
-                once=options.resume_once,
-                timeout=options.resume_timeout,
-                uses_recorded=given is None and not self._is_update and not self._addressed,
-            )
+            self._continuation = Continuation(head, self.lease, given, is_update=self._is_update)
         continuation = self._continuation
         yield from continuation.prepare()
         # A branch that is replicated from now on must not receive this run's answer.
-        self._pin(continuation.pause.id or None)
-        self.input, self.graph = continuation.input, self._graph
-        self.gate = continuation.claim.gate if continuation.claim else None
+        self._prepare(continuation.pause.id or None)
+        self.input, self.gate = continuation.input, None
+        if not (claim := continuation.claim):
+            return
+        pause, lease, recovery = continuation.pause, self.lease, continuation.recovery
+        is_asked = pause.interrupts if self._is_update else continuation.answered
+        lease.is_approved = bool(is_asked or pause.is_breakpoint or claim.seen.is_approved)
+        if self._is_update:
+            lease.leaves_approvals = lease.is_approved
+        elif lease.is_approved:
+            lease.approved_calls = set(pause.calls)
+        if recovery and recovery.outcomes is not None:
+            self.graph = with_outcomes(self._graph, recovery.outcomes, continuation.doubts)
+        saver = copy(self._saver)
+        saver._gate = self.gate = claim.gate
+        self.graph = gated(self.graph, self.gate)
+        self.graph.checkpointer = saver
+
+    def end(self, error: BaseException | None) -> Waits[None]:
         if self.gate:
-            saver = copy(self._saver)
-            saver._gate = self.gate
-            self.graph = gated(self._graph, self.gate)
-            self.graph.checkpointer = saver
+            self.gate.close()
+        failure = self.gate and self.gate.failure
+        held, self.lease.held = self.lease.held, None
+        if held and not isinstance(failure, (rejoin.Conflict, ResumeRefused)):
+            with suppress(rejoin.Error):  # the lease also ends by itself
+                yield from self._release(held, failure or error)
+        if failure and (error is None or isinstance(error, Exception)):
+            self.is_overtaken = isinstance(failure, rejoin.Conflict)
+            if not self.is_overtaken:
+                raise failure from failure.__cause__
 
-    def end(self, error: BaseException | None) -> Waits[bool]:
-        """Returns True if the run has done nothing, because another one changed the thread."""
-        if not (self.gate and self._continuation):
-            return False
-        self.gate.close()
-        failure = self.gate.failure
-        is_rejected = isinstance(failure, (rejoin.Conflict, ResumeRefused))
-        if not is_rejected:
-            # An update runs no step, so it can be repeated unless its checkpoint may still appear.
-            is_failed_update = self._is_update and isinstance(error, Exception)
-            is_harmless = is_failed_update and not isinstance(error, rejoin.ConnectionLost)
-            yield from self._continuation.finish(None if is_harmless else error, self._pause)
-        if not failure or not (error is None or isinstance(error, Exception)):
-            return False
-        if isinstance(failure, rejoin.Conflict):
-            return True
-        raise failure from failure.__cause__
+    def _release(self, held: Held, error: BaseException | None) -> Waits[None]:
+        """Ends the lease, and gives the right back unless that could repeat an approved step."""
+        continuation, right, run = self._continuation, held.right, held.run
+        claim = continuation and continuation.claim
+        is_clean = error is None or isinstance(error, errors.GraphDrained) or self._is_void(error)
+        # Otherwise the caller has the error, or has stopped the run on purpose.
+        is_stalled = not is_clean and (
+            self.lease.is_approved
+            or isinstance(error, rejoin.Error)
+            or bool(continuation and continuation.recovery)
+        )
+        keeps_answer = isinstance(error, errors.GraphDrained)
+        if not (continuation and claim and right is claim.right):
+            gives_back, keeps_answer = is_clean, True
+        elif not claim.gate.was_entered:
+            gives_back, keeps_answer = bool(claim.seen.amount), True
+        else:
+            gives_back = is_clean or not self.lease.is_approved
+            if not gives_back and continuation.answered and not claim.gate.has_checkpoint:
+                # The answered tasks may have finished or paused again before the run stopped.
+                now: Pause = yield InThread(lambda: self._head.pause(continuation.pause.id))
+                is_settled = now.id and continuation.answered.isdisjoint(now.interrupts)
+                gives_back = bool(is_settled) and not claim.gate.has_checkpoint
+        if run and gives_back:
+            give_back = partial(
+                right.give_back, run, is_stalled=is_stalled, keeps_answer=keeps_answer
+            )
+            deadline = time.monotonic() + self._options.resume_timeout
+            with suppress(ResumeRefused):
+                return (yield from at_holder(self.lease, right, True, give_back, deadline))
+        yield Send(self._saver, right.release(run, is_stalled=is_stalled or bool(run)))
 
-    def _pin(self, checkpoint_id: str | None) -> None:
-        state = run_state.RunState(self._thread, None if self._addressed else checkpoint_id)
+    def _is_void(self, error: BaseException) -> bool:
+        """Whether the error shows that nothing has taken effect."""
+        if self._is_update:  # unless its checkpoint may still appear
+            return isinstance(error, Exception) and not isinstance(error, rejoin.ConnectionLost)
+        answered = self._continuation.answered if self._continuation else ()
+        claim = self._continuation and self._continuation.claim
+        if not (answered and claim and claim.seen.amount) or claim.gate.has_checkpoint:
+            return False
+        # The approval middleware raises an ordinary error if it cannot use the answer.
+        is_ordinary = isinstance(error, Exception) and not isinstance(error, rejoin.Error)
+        is_rejected = is_ordinary and claim.gate.was_entered and not claim.gate.may_have_acted
+        is_invalid_resume = getattr(errors, "is_invalid_resume", lambda _: False)
+        return is_rejected or (len(answered) == 1 and is_invalid_resume(error))
+
+    def _prepare(self, checkpoint_id: str | None) -> None:
+        head = self._head
+        state = run_state.RunState(head.thread, None if head.addressed else checkpoint_id)
+        state.needs_merge = False
         self.additions = {run_state.KEY: state}
+        self.graph = self._graph
+        if self._options.resume_once:
+            state.lease = self.lease
+            self.graph = with_guarded_tools(self._graph)
 
     def _begin_turn(self) -> bool:
         """Returns False if the input does not begin a turn."""
-        self._merge(frozenset())
+        head = self._head
+        head.merge()
         if self._is_reentry():
             return False
         # A checkpoint that is replicated from now on may have open calls.
-        self._pin(None if self._addressed else self._close_calls(self.input))
+        start = None if head.addressed else close_calls(self._graph, head, self.lease, self.input)
+        self._prepare(start)
         return True
-
-    def _merge(self, interrupts: frozenset[str]) -> Merger:
-        merger = Merger(self._graph, self._thread, interrupts)
-        if not self._addressed and (merged := merger.run()) != Merged():
-            if self._options.on_merge:
-                self._options.on_merge(merged)
-            else:
-                for each in merged.unjoined:  # values are user data, and stay out of the log
-                    _log.warning(
-                        "thread %r: %s: %s", self._thread, each.channel or each.value, each.reason
-                    )
-        return merger
-
-    def _look(self, interrupts: frozenset[str]) -> Pause:
-        waiting = self._merge(interrupts).waiting
-        elsewhere = frozenset[str]().union(*(end.interrupts for end in waiting))
-        return self._pause()._replace(elsewhere=elsewhere)
-
-    def _pause(self) -> Pause:
-        reader = self._saver._reader
-        saved = self._saver._run(reader.load(self._thread, "", self._addressed))
-        if not saved:
-            return Pause("")
-        interrupts = open_interrupts(saved.pending_writes or [])
-        has_failed = any(channel == ERROR for _, channel, _ in saved.pending_writes or ())
-        # The exact answer takes a second load, and only an answer or `resume_once` depends on it.
-        has_tasks = bool(interrupts) or (
-            (self._options.resume_once or isinstance(self.input, Command))
-            and bool(self._graph.get_state(saved.config).tasks)
-        )
-        return Pause(saved.checkpoint["id"], has_tasks, interrupts, has_failed)
 
     def _is_reentry(self) -> bool:
         """LangGraph ignores the input and resumes if the checkpoint has the run's `run_id`."""
         run_id = self._config.get("metadata", {}).get("run_id")
         found = run_id and self._saver._run(
-            self._saver._reader.find(self._thread, "", self._addressed)
+            self._saver._reader.find(self._head.thread, "", self._head.addressed)
         )
         return bool(found and found.record.metadata.get("run_id") == run_id)
-
-    def _close_calls(self, given: Any) -> str:
-        """New input discards the pending tasks, which would leave their calls without results.
-
-        Returns the checkpoint to start from, or "" if the thread has none.
-        """
-        values = (
-            given.values()
-            if isinstance(given, Mapping)
-            else [given, *getattr(given, "__dict__", {}).values()]
-        )
-        closed = None
-        while found := self._saver._run(self._saver._reader.find(self._thread, "", None)):
-            newest = found.record.id
-            if (
-                newest == closed
-                or not may_have_tasks(self._graph, found.record)
-                or not self._graph.get_state(config_of(self._thread, "", newest)).tasks
-            ):
-                return newest
-            answered = {field(each, "tool_call_id") for value in values for each in listed(value)}
-            Merger(self._graph, self._thread).close_calls(answered)
-            closed = newest
-        return ""

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 import builtins
 import logging
 import os
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from contextvars import ContextVar
 from datetime import timedelta
 from secrets import token_hex
-from typing import Any
+from typing import Any, cast
 
 from langchain_core.runnables import RunnableConfig
 from langgraph.checkpoint.base import (
@@ -23,17 +25,21 @@ from langgraph.checkpoint.base import (
 )
 from langgraph.checkpoint.serde.base import SerializerProtocol
 from langgraph.checkpoint.serde.jsonplus import JsonPlusSerializer
+from langgraph.checkpoint.serde.types import ERROR, RESUME
 
 import rejoin
 from rejoin import Steps
 from rejoin._adapters import checked_space, checked_ttl
 from rejoin._data.ref import duration_ms
 from rejoin.langgraph._gate import Gate
+from rejoin.langgraph._merge.report import unmerged
 from rejoin.langgraph._requests import Requests
-from rejoin.langgraph._threads import run_state, summaries, upkeep
+from rejoin.langgraph._store.erasing import checked_prefixes
+from rejoin.langgraph._store.store import RejoinStore
+from rejoin.langgraph._threads import erasing, paused, run_state, summaries, upkeep
 from rejoin.langgraph._threads.cache import Cache
 from rejoin.langgraph._threads.catalog import Catalog
-from rejoin.langgraph._threads.labels import Labels
+from rejoin.langgraph._threads.labels import Labels, unsetting
 from rejoin.langgraph._threads.layout import (
     Paths,
     config_of,
@@ -59,6 +65,10 @@ _log = logging.getLogger("rejoin.langgraph")
 # LangGraph calls `put` in a copy of the context in which it did. Runs use their `RunState` instead.
 _travel: ContextVar[tuple[object, Travel] | None] = ContextVar("travel", default=None)  # by place
 _REPLAYING = "__pregel_replay_state"  # in the config of a subgraph whose parent has travelled
+
+
+class _Branched(Exception):
+    """A run without `auto_merge` is about to continue one of several branches."""
 
 
 class RejoinSaver(BaseCheckpointSaver[str]):
@@ -109,11 +119,20 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         return Catalog(self._reader, self._labels)
 
     def get_tuple(self, config: RunnableConfig) -> CheckpointTuple | None:
-        """The checkpoint that the config names, or else the newest end of its thread."""
-        return self._run(self._get(config))
+        """The checkpoint that the config names, or else the newest end of its thread.
+
+        For a run, it first merges the branches, or raises `UnmergedBranches`.
+        """
+        while True:
+            with suppress(_Branched):
+                return self._run(self._get(config))
+            self._merge(config)
 
     async def aget_tuple(self, config: RunnableConfig) -> CheckpointTuple | None:
-        return await self._arun(self._get(config))
+        while True:
+            with suppress(_Branched):
+                return await self._arun(self._get(config))
+            await asyncio.to_thread(self._merge, config)
 
     def put(
         self,
@@ -175,13 +194,23 @@ class RejoinSaver(BaseCheckpointSaver[str]):
     def take_over(self, config: RunnableConfig) -> None:
         """Gives this node a new right to resume the thread, overriding `resume_once`.
 
-        Use it when the holder is lost or an approved step may have started. If another node has
-        resumed the thread, or does so before it receives this write, it is resumed twice.
+        Use it when the holder is lost. If another node has resumed the thread, or does so before it
+        receives this write, it is resumed twice.
         """
         self._run(self._take_over(config))
 
     async def atake_over(self, config: RunnableConfig) -> None:
         await self._arun(self._take_over(config))
+
+    def create_rights(self) -> builtins.list[str]:
+        """Creates the right to resume each paused thread that never had one, and returns their ids.
+
+        It is safe to repeat on any node. It raises `Timeout` while a member is unreachable.
+        """
+        return self._transport.run(paused.create_rights(self._reader))
+
+    async def acreate_rights(self) -> builtins.list[str]:
+        return await self._transport.arun(paused.create_rights(self._reader))
 
     def threads(self) -> builtins.list[str]:
         """The ids of all threads, sorted."""
@@ -223,6 +252,49 @@ class RejoinSaver(BaseCheckpointSaver[str]):
 
     async def adelete_thread(self, thread_id: str) -> None:
         await self._arun(upkeep.delete_thread(self._reader, str(thread_id)))
+
+    def erase_thread(self, thread_id: str) -> None:
+        """Deletes the thread, and makes all members destroy its history and attachments."""
+        self._run(erasing.erase_thread(self._reader, str(thread_id)))
+
+    async def aerase_thread(self, thread_id: str) -> None:
+        await self._arun(erasing.erase_thread(self._reader, str(thread_id)))
+
+    def erase_user(
+        self,
+        user_id: str | int,
+        *,
+        key: str = "user_id",
+        store: RejoinStore | None = None,
+        namespaces: Iterable[tuple[str, ...]] = (),
+    ) -> builtins.list[str]:
+        """Erases the threads whose metadata `key` is `user_id`, and these namespaces of the store.
+
+        Returns the ids of the threads.
+        """
+        erasing.check_owner(key, user_id)
+        for prefix in checked_prefixes(store, namespaces):
+            cast(RejoinStore, store).erase(prefix)
+        threads = self._transport.run(erasing.threads_of(self._reader, key, user_id))
+        for thread in threads:
+            self.erase_thread(thread)
+        return threads
+
+    async def aerase_user(
+        self,
+        user_id: str | int,
+        *,
+        key: str = "user_id",
+        store: RejoinStore | None = None,
+        namespaces: Iterable[tuple[str, ...]] = (),
+    ) -> builtins.list[str]:
+        erasing.check_owner(key, user_id)
+        for prefix in checked_prefixes(store, namespaces):
+            await cast(RejoinStore, store).aerase(prefix)
+        threads = await self._transport.arun(erasing.threads_of(self._reader, key, user_id))
+        for thread in threads:
+            await self.aerase_thread(thread)
+        return threads
 
     def delete_for_runs(self, run_ids: Sequence[str]) -> None:
         """Looks through the checkpoints of all threads."""
@@ -281,6 +353,12 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         if not found:
             return None
         record, entries, ends, known = found
+        if run and checkpoint_id:
+            run.needs_merge = False
+        caller = run_state.run_of(config, thread)
+        is_unmerged = len(ends) > 1 and caller and caller.needs_merge and not checkpoint_id
+        if is_unmerged and len((yield from self._ends(config))) > 1:
+            raise unmerged(thread, "they are in a subgraph") if namespace else _Branched
         if run and not run.last:
             run.note(known, record.id)
         travel = Travel(record.rank, ends) if checkpoint_id and record.key not in ends else None
@@ -305,6 +383,12 @@ class RejoinSaver(BaseCheckpointSaver[str]):
             known.was_warned_of = len(ends) > 1
         return reader.tuple_of(thread, record, entries, known.values)
 
+    def _merge(self, config: RunnableConfig) -> None:
+        from rejoin.langgraph._merge.branches import merge_without_graph  # it imports this module
+
+        thread = place_of(config)[0]
+        merge_without_graph(self, thread).log(thread)
+
     def _put(
         self,
         config: RunnableConfig,
@@ -327,12 +411,14 @@ class RejoinSaver(BaseCheckpointSaver[str]):
             left = abandoned = (yield from self._end_keys(thread, namespace))[:1]
         elif travel:
             left, abandoned = travel.ends, (yield from travel.abandoned(self._reader, thread))
+        stored = get_serializable_checkpoint_metadata(config, metadata)
+        checkpoint = checkpoint if namespace else unsetting(checkpoint, config, stored)
         write = self._writer.put(
             thread,
             namespace,
             [parent] if parent and parent != checkpoint["id"] else [],
             leaving(checkpoint, left, parent),
-            get_serializable_checkpoint_metadata(config, metadata),
+            stored,
             new_versions,
             abandoned,
             needs_parent=False,
@@ -347,6 +433,9 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         thread, namespace, checkpoint_id = place_of(config)
         if not checkpoint_id:
             raise rejoin.InvalidArgument("put_writes requires a config with a checkpoint_id")
+        if self._gate and any(channel == ERROR for channel, _ in writes):
+            # A repeat gets the recorded answer. With this one too, it would answer two interrupts.
+            writes = [write for write in writes if write[0] != RESUME]
         key = key_of(namespace, checkpoint_id)
         run = run_state.run_of(config, thread)
         write = self._writer.put_writes(thread, key, writes, task, task_path, run)

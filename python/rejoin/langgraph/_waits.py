@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import sys
-from collections.abc import Callable, Coroutine, Iterator
-from contextlib import nullcontext
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Iterator
+from contextlib import aclosing, closing, nullcontext
 from typing import Any, NamedTuple, TypeVar
 
 from rejoin import Steps
@@ -18,6 +19,7 @@ _PAUSE_SECONDS_MIN = 0.002
 _PAUSE_SECONDS_MAX = 0.05
 _CLEANUP_SECONDS = 2.0
 
+_log = logging.getLogger("rejoin.langgraph")
 _detached: set[asyncio.Task[Any]] = set()  # an event loop has only weak references to its tasks
 
 
@@ -51,9 +53,7 @@ def pauses() -> Iterator[Sleep]:
 
 async def uncancelled(work: Coroutine[Any, Any, T]) -> T:
     """Finishes the work even if the caller is cancelled, and delays that for a moment at most."""
-    task = asyncio.ensure_future(work)
-    _detached.add(task)
-    task.add_done_callback(_forget)
+    task = _detach(work)
     try:
         return await asyncio.shield(task)
     except asyncio.CancelledError:
@@ -61,6 +61,54 @@ async def uncancelled(work: Coroutine[Any, Any, T]) -> T:
         with anyio.CancelScope(shield=True) if anyio else nullcontext():
             await asyncio.wait([task], timeout=_CLEANUP_SECONDS)
         raise
+
+
+def finishing(chunks: Generator[T, None, None]) -> Generator[T, None, None]:
+    """Runs the stream to its end even if the caller closes it."""
+    with closing(chunks):
+        try:
+            for chunk in chunks:  # noqa: UP028, because `yield from` would close it
+                yield chunk
+        except GeneratorExit:
+            for _ in chunks:
+                pass
+            raise
+
+
+async def afinishing(chunks: AsyncGenerator[T, None]) -> AsyncGenerator[T, None]:
+    """Like `finishing`. If the caller is cancelled, the stream goes on in its own task."""
+    queue: asyncio.Queue[tuple[T] | None] = asyncio.Queue()
+    has_reader = True
+
+    async def forward() -> None:
+        try:
+            async with aclosing(chunks):
+                async for chunk in chunks:
+                    if has_reader:
+                        queue.put_nowait((chunk,))
+        except Exception as error:
+            if not has_reader:
+                _log.warning("an approved run failed after its caller had left: %r", error)
+            raise
+        finally:
+            queue.put_nowait(None)
+
+    task = _detach(forward())
+    try:
+        while item := await queue.get():
+            yield item[0]
+    except GeneratorExit:
+        pass
+    finally:
+        has_reader = False
+    await asyncio.shield(task)
+
+
+def _detach(work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+    task = asyncio.ensure_future(work)
+    _detached.add(task)
+    task.add_done_callback(_forget)
+    return task
 
 
 def _forget(task: asyncio.Task[Any]) -> None:

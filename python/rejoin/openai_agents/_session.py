@@ -15,8 +15,9 @@ from rejoin._adapters import checked_space, checked_ttl, needs
 from rejoin._data.ref import duration_ms
 from rejoin._data.values import record
 from rejoin._link.wire import Json
-from rejoin.openai_agents import _tagging
+from rejoin.openai_agents import _hooks, _tagging
 from rejoin.openai_agents._entries import Entry, parse, tagged
+from rejoin.openai_agents._listing import ids_ever_used
 from rejoin.openai_agents._merge import conversation
 
 with needs("openai-agents"):
@@ -28,7 +29,6 @@ with needs("openai-agents"):
         coerce_session_settings,
         resolve_session_limit,
     )
-    from agents.memory.session import _CompactionSnapshot
 
 _REMOVALS_MAX = 1024
 _COMPARED_CHARACTERS_MAX = 16_384  # a node with `memory_max` accepts only small requests
@@ -65,7 +65,7 @@ class RejoinSession(SessionABC):
     async def get_items(self, limit: int | None = None) -> list[TResponseInputItem]:
         """Return the conversation, or its last `limit` items."""
         # The Runner drops a tool output whose call is outside the window, if it knows the window.
-        window = self._take_history_window()
+        window = _hooks.take_window(self) if _hooks.take_window else None
         limit = resolve_session_limit(limit, self.session_settings)
         if window is not None:
             window.limit = limit
@@ -96,11 +96,33 @@ class RejoinSession(SessionABC):
         """
         await await_session_mutation(self._replace(lambda shown: shown, _texts(items)))
 
+    async def erase_session(self) -> None:
+        """Make all members destroy the session, with its history, attachments and search entries.
+
+        Items that another region adds concurrently remain.
+        """
+        _removals.pop(self._key, None)
+        await await_session_mutation(self._items.erase())
+
+    @staticmethod
+    async def erase_user(space: rejoin.AnySpace, *, prefix: str) -> list[str]:
+        """Erase every session whose ID begins with `prefix`, such as "ada:", and return the IDs.
+
+        That includes cleared and expired sessions that are still in this node's history.
+        """
+        if not isinstance(prefix, str) or not prefix or prefix[-1].isalnum():
+            raise rejoin.InvalidArgument(
+                'must end with a separator, as "user-1:" does, so that it cannot match "user-12"',
+                "prefix",
+            )
+        ids = await ids_ever_used(checked_space(space), prefix)
+        for session_id in ids:
+            await RejoinSession(session_id, space).erase_session()
+        return ids
+
     # The next three methods are called by the SDK's OpenAIResponsesCompactionSession.
 
-    async def _read_compaction_items(
-        self, limit: int | None
-    ) -> tuple[list[TResponseInputItem], bool]:
+    async def _read_compaction_items(self, limit: int | None) -> tuple[Any, ...]:
         """Keeps the SDK from caching the history, which replication changes behind its back."""
         if self._is_customised():
             items = await self.get_items(limit)
@@ -110,7 +132,7 @@ class RejoinSession(SessionABC):
             if limit is None:  # a read with a limit only verifies the input of the summary
                 self._being_compacted = {e.text for e in entries}, len(entries) == window
             items = [entry.item for entry in entries]
-        return items, limit is not None and len(items) < limit
+        return items, limit is not None and len(items) < limit, *(_hooks.read_padding or ())
 
     async def _atomic_replace_items(self, items: list[TResponseInputItem]) -> bool:
         if self._is_customised():
@@ -129,8 +151,8 @@ class RejoinSession(SessionABC):
 
     async def _get_compaction_snapshot(
         self, limit: int, *, prune_prefix: Callable[[TResponseInputItem], bool] | None = None
-    ) -> _CompactionSnapshot | None:
-        if self._is_customised():
+    ) -> Any:
+        if not _hooks.snapshot or self._is_customised():
             return None
         entries = await self._last(limit + 1)
         window = entries[-limit:]
@@ -147,7 +169,14 @@ class RejoinSession(SessionABC):
             return bool(expected) and await self._replace(suffix, _texts(items), at_end=True)
 
         items = [entry.item for entry in window]
-        return _CompactionSnapshot(items, len(entries) <= limit, replace_suffix)
+        complete = len(entries) <= limit
+        return _hooks.snapshot(items=items, complete=complete, replace_suffix=replace_suffix)
+
+    # The SDK calls only the hooks that a session has.
+    if _hooks.read_padding is None:
+        del _read_compaction_items
+    if _hooks.snapshot is None:
+        del _get_compaction_snapshot
 
     def _is_customised(self) -> bool:
         """Whether a subclass transforms items, so that no hook may bypass its methods."""

@@ -10,8 +10,9 @@ import pytest
 from claude_agent_sdk.testing import run_session_store_conformance
 
 import rejoin
+from rejoin._adapters import UNKNOWN_OUTCOME
 from rejoin.claude_agent import RejoinSessionStore as Store
-from rejoin.testing import Regions
+from rejoin.testing import Regions, check_messages
 
 SESSION = "11111111-2222-4333-8444-555555555555"
 PROJECT = sdk.project_key_for_directory("/project")
@@ -229,3 +230,46 @@ async def test_a_message_during_a_tool_call_follows_that_turn(regions, order):
         regions.settle()
         await store.append(KEY, [line])
     assert await conversation(a) == ["q", "call", "result", "done", "second"]
+
+
+async def results_for_the_model(store):
+    messages = [
+        m.message for m in await sdk.get_session_messages_from_store(store, SESSION, "/project")
+    ]
+    check_messages(messages)
+    blocks = [block for m in messages if isinstance(m["content"], list) for block in m["content"]]
+    return {b["tool_use_id"]: b.get("content") for b in blocks if b["type"] == "tool_result"}
+
+
+async def test_a_call_without_a_result_has_an_unknown_outcome_until_it_arrives(regions, split):
+    a, b = split
+    await a.append(KEY, [entry("pay", "a"), tool("call", "pay")])
+    await b.append(KEY, [entry("hello", "a"), entry("hi", "hello", "assistant")])
+    regions.heal()
+    assert await results_for_the_model(b) == {"t": UNKNOWN_OUTCOME}
+    await b.append(KEY, [entry("next", (await conversation(b))[-1])])
+    assert await results_for_the_model(b) == {"t": UNKNOWN_OUTCOME}
+    paid = {"type": "tool_result", "tool_use_id": "t", "content": "paid"}
+    await a.append(KEY, [entry("result", "call", content=[paid])])
+    regions.settle()
+    assert await results_for_the_model(b) == {"t": "paid"}
+    assert {*await conversation(b)} == {"q", "a", "pay", "call", "result", "hello", "hi", "next"}
+
+
+async def test_only_the_unanswered_one_of_parallel_calls_has_an_unknown_outcome(regions, split):
+    a, b = split
+    first, second = (
+        tool("call", "pay"),
+        entry("other", "call", "assistant", [{"type": "tool_use", "id": "u"}]),
+    )
+    first["message"]["id"] = second["message"]["id"] = "msg_1"
+    paid = {"type": "tool_result", "tool_use_id": "u", "content": "paid"}
+    await a.append(
+        KEY, [entry("pay", "a"), first, second, entry("result", "other", content=[paid])]
+    )
+    await b.append(KEY, [entry("hello", "a")])
+    regions.heal()
+    shown = await sdk.get_session_messages_from_store(b, SESSION, "/project")
+    note = shown[[message.uuid for message in shown].index("result") + 1].message["content"]
+    assert [(block["tool_use_id"], block["content"]) for block in note] == [("t", UNKNOWN_OUTCOME)]
+    assert len(shown) == 8

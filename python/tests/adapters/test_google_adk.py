@@ -19,8 +19,7 @@ from google.adk.runners import Runner
 from google.adk.sessions import Session
 from google.adk.sessions.base_session_service import GetSessionConfig
 from google.adk.sessions.sqlite_session_service import SqliteSessionService
-from google.adk.tools import FunctionTool
-from google.genai.types import Content, FunctionResponse, Part
+from google.genai.types import Content, Part
 
 from rejoin.google_adk import RejoinSessionService
 
@@ -243,51 +242,6 @@ async def test_random_rewinds_annul_exactly_the_turns_that_they_saw(regions, see
     assert sorted(await agents[0].say("z")) == sorted({*cities, "z"} - {*rewound})
 
 
-class Cashier(BaseLlm):
-    model: str = "scripted"
-    results: list[dict] = []  # noqa: RUF012
-
-    async def generate_content_async(self, llm_request, stream=False):
-        parts = [part for content in llm_request.contents for part in content.parts]
-        self.results = [part.function_response.response for part in parts if part.function_response]
-        call = Part.from_function_call(name="pay", args={})
-        part = call if parts[-1].text == "pay" else Part(text="ok")
-        yield LlmResponse(content=Content(role="model", parts=[part]))
-
-
-@pytest.mark.parametrize("outcome", [{"status": "paid"}, {"error": "the card was declined"}])
-@pytest.mark.parametrize("answers", [(True, False), (False, True)])
-async def test_a_call_that_ran_outranks_a_concurrent_rejection(regions, answers, outcome):
-    runs = []
-
-    def pay() -> dict:
-        """Pay the bill."""
-        runs.append("pay")
-        return outcome
-
-    async def send(runner, part):
-        message = Content(role="user", parts=[part])
-        run = runner.run_async(user_id="ada", session_id="trip", new_message=message)
-        return [call async for event in run for call in event.get_function_calls()]
-
-    tools = [FunctionTool(pay, require_confirmation=True)]
-    app = App(name="travel", root_agent=LlmAgent(name="agent", model=Cashier(), tools=tools))
-    services = map(RejoinSessionService, regions.spaces("s"))
-    runners = [Runner(app=app, session_service=s, auto_create_session=True) for s in services]
-    *_, asked = await send(runners[0], Part(text="pay"))
-    regions.settle()
-    regions.cut()
-    for runner, confirmed in zip(runners, answers, strict=True):
-        answer = FunctionResponse(id=asked.id, name=asked.name, response={"confirmed": confirmed})
-        await send(runner, Part(function_response=answer))
-    regions.heal()
-    await send(runners[0], Part(text="Is it paid?"))
-    assert (runs, app.root_agent.model.results) == (["pay"], [outcome])
-    events = (await runners[0].session_service.get_session(**TRIP)).events
-    shown = [each.response for event in events for each in event.get_function_responses()]
-    assert shown[1:] == [{"confirmed": True}, outcome]  # after the request for confirmation
-
-
 async def test_concurrent_calls_with_the_same_id_keep_their_own_responses(space):
     service = RejoinSessionService(space)
     await service.create_session(**TRIP)
@@ -325,6 +279,11 @@ async def test_a_slow_clock_does_not_reorder_events(space):
         await service.append_event(session, Event(id=name, author="user", timestamp=timestamp))
         session = Session.model_validate_json(session.model_dump_json())
     assert [event.id for event in (await service.get_session(**TRIP)).events] == list("cba")
+
+
+async def test_sessions_work_without_the_private_attribute_for_services(space, monkeypatch):
+    monkeypatch.delitem(Session.__private_attributes__, "_storage_update_marker")
+    assert await Agent(space).say("012") == "012"
 
 
 async def test_an_event_that_is_sent_twice_is_stored_once(space):

@@ -45,17 +45,6 @@ async def test_the_model_sees_the_whole_turns_of_both_regions(regions: Regions) 
     assert [item["output"] for item in shown[2::4]] == [f"booked {city}" for city in cities]
 
 
-async def test_clearing_keeps_what_another_region_adds(regions: Regions) -> None:
-    a, b = (RejoinSession("s", space) for space in regions.spaces("s"))
-    await a.add_items([{"content": "old"}])
-    regions.settle()
-    regions.cut()
-    await a.clear_session()
-    await b.add_items([{"content": "new"}])
-    regions.heal()
-    assert await a.get_items() == await b.get_items() == [{"content": "new"}]
-
-
 async def test_any_json_is_kept_and_a_bad_item_keeps_all_out(space: rejoin.Space) -> None:
     session = RejoinSession("user:1/a", space)
     odd = {"z": "\\\ud83d", "a": {"$bytes": "AA=="}}

@@ -3,6 +3,7 @@
 import json
 import random
 import uuid
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -13,6 +14,8 @@ from agents.testing import ScriptedModel, assistant_message
 from agents.tool import DEFAULT_APPROVAL_REJECTION_MESSAGE
 
 from rejoin.openai_agents import RejoinSession
+
+VECTORS = json.loads((Path(__file__).parents[3] / "tests/vectors/openai_sessions.json").read_text())
 
 
 def user(text):
@@ -105,6 +108,27 @@ async def merged(regions, a, b):
     return [label(item) for item in items]
 
 
+def items_of(names):
+    def compaction(text):
+        return {"type": "compaction", "encrypted_content": text}
+
+    kinds = {each.__name__: each for each in (user, reply, call, output, compaction)}
+    return [kinds[kind](*fields) for kind, *fields in (name.split(":") for name in names)]
+
+
+@pytest.mark.parametrize("vector", VECTORS["vectors"], ids=lambda vector: vector["name"])
+async def test_shared_vector(regions, split, vector):
+    sessions = await split(*items_of(vector["past"]))
+    for session, steps in zip(sessions, (vector["a"], vector["b"]), strict=True):
+        for step, *names in steps:
+            if step in ("add", "replace"):
+                await getattr(session, f"{step}_items")(items_of(names))
+            else:
+                await {"pop": session.pop_item, "clear": session.clear_session}[step]()
+    await merged(regions, *sessions)
+    assert await sessions[0].get_items() in map(items_of, vector["expected"])
+
+
 @pytest.mark.parametrize("tagged", [True, False])
 async def test_both_regions_compact_the_same_past(regions, split, tagged):
     a, b = await split(user("yes"), reply("ok"), user("yes"), reply("paid"), tagged=tagged)
@@ -186,13 +210,6 @@ async def test_trimming_to_different_lengths_keeps_the_order(regions, split, one
     assert await merged(regions, a, b) == ["3", "call:c", "out:c", "4", "5"]
 
 
-async def test_own_summaries_of_the_same_past_count_once(regions, split):
-    a, b = await split(user("1"), reply("2"), user("3"), reply("4"))
-    await a.replace_items([reply("summary a"), user("3"), reply("4")])
-    await b.replace_items([reply("summary b"), user("3"), reply("4")])
-    assert await merged(regions, a, b) in (["summary a", "3", "4"], ["summary b", "3", "4"])
-
-
 @pytest.mark.parametrize("tagged", [True, False])
 async def test_popping_and_adding_again_in_both_regions(regions, split, tagged):
     a, b = await split(user("1"), call("c"), output("c"), reply("2"), tagged=tagged)
@@ -200,27 +217,6 @@ async def test_popping_and_adding_again_in_both_regions(regions, split, tagged):
         popped = [await session.pop_item() for _ in range(3)]
         await session.add_items([*popped[:0:-1], reply("edited")])
     assert await merged(regions, a, b) == ["1", "call:c", "out:c", "edited"]
-
-
-async def test_one_region_rewrites_all_and_the_other_only_an_output(regions, split):
-    a, b = await split(user("1"), call("c"), output("c"))
-    await rewrite(a, await a.get_items())
-    await b.add_items([await b.pop_item()])
-    assert await merged(regions, a, b) == ["1", "call:c", "out:c"]
-
-
-async def test_new_conversations_after_clearing_are_both_kept(regions, split):
-    a, b = await split(user("old"), reply("ok"))
-    await rewrite(a, [user("a"), reply("ok")])
-    await rewrite(b, [user("b"), reply("ok")])
-    assert await merged(regions, a, b) in (["a", "ok", "b", "ok"], ["b", "ok", "a", "ok"])
-
-
-async def test_a_call_that_both_regions_answer_has_one_output(regions, split):
-    a, b = await split(user("pay"), call("c"))
-    await a.add_items([output("c", "here"), reply("done")])
-    await b.add_items([output("c", "there"), reply("done")])
-    assert await merged(regions, a, b) == ["pay", "call:c", "out:c", "done", "done"]
 
 
 async def test_a_call_that_ran_outranks_a_concurrent_rejection(regions, split):
@@ -239,23 +235,6 @@ async def test_an_edited_message_does_not_return_from_a_concurrent_compaction(re
     assert await merged(regions, a, b) == ["hello", "summary", "send 90"]
     await a.pop_item()
     assert await merged(regions, a, b) == ["hello", "summary"]
-
-
-async def test_outputs_follow_their_calls_despite_a_concurrent_turn(regions, split):
-    a, b = await split(user("pay"), call("c"), call("d"))
-    await a.add_items([output("c"), output("d")])
-    await b.add_items([user("hello"), reply("hi")])
-    expected = ["pay", "call:c", "call:d", "out:c", "out:d", "hello", "hi"]
-    assert await merged(regions, a, b) == expected
-
-
-@pytest.mark.parametrize("remove", [RejoinSession.clear_session, RejoinSession.pop_item, compact])
-async def test_an_output_goes_with_a_call_that_another_region_removed(regions, split, remove):
-    a, b = await split(user("pay"), call("c"))
-    await remove(a)
-    await b.add_items([output("c"), reply("done")])
-    shown = await merged(regions, a, b)
-    assert shown[-1] == "done" and "out:c" not in shown
 
 
 async def say_and_rewrite(regions, sessions, seed):

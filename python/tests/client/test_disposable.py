@@ -66,6 +66,19 @@ def test_unspent_funds_of_a_budget_are_handed_over(hub, start):
     assert hub.space("s").budget("tokens").balance()["available_here"] == 100
 
 
+def test_a_worker_returns_the_rights_and_the_ownership_that_it_fetched(hub, start, until):
+    seats = hub.space("s").bounded_counter("seats")
+    seats.add(1000)
+    with start() as worker:
+        space = worker.space("s")
+        space.wait_for(hub.space("s").token())
+        with space.transaction(exclusive="required") as t:
+            t.bounded_counter("seats").take(1)
+    until(lambda: members(hub) == ["hub"])
+    with hub.space("s").transaction(exclusive="required") as t:
+        t.bounded_counter("seats").take(999)
+
+
 def test_a_departed_worker_does_not_block_prune(hub, start, until):
     def chat(node):
         builder = StateGraph(MessagesState).add_node("n", lambda _: {"messages": [("ai", "ok")]})

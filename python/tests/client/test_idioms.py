@@ -194,14 +194,15 @@ def test_typed_references_have_the_operators_of_their_values(s):
 
 def test_increments_of_an_assigned_number_all_count(regions):
     a, b = regions.spaces("s")
-    a.update(zero=0, ten=10)
+    a.update(zero=0, ten=10, cost=0.5)
     regions.settle()
     regions.cut()
     for space, amount in (a, 5), (b, 3):
         space["zero"] += amount
         space["ten"] += amount
+        space["cost"] += 0.25
     regions.heal()
-    assert a.value() == b.value() == {"zero": 8, "ten": 18}
+    assert a.value() == b.value() == {"zero": 8, "ten": 18, "cost": 1.0}
 
 
 def test_threads_lose_no_update_and_pop_a_key_once(s):
@@ -216,32 +217,52 @@ def test_threads_lose_no_update_and_pop_a_key_once(s):
     assert s.read("ten", "ratio") == [50, 40.5]
 
 
-def test_types_that_regions_chose_concurrently_both_stay_writable(regions):
+def test_of_concurrent_types_one_wins_and_the_next_write_ends_the_conflict(regions):
     a, b = regions.spaces("s")
     regions.cut()
     a.text("x").append("a")
     b.counter("x").add()
     regions.heal()
-    a.text("x").append("b")
-    a.counter("x").add()
-    assert a.read(a.text("x"), a.counter("x")) == ["ab", 2]
+    assert a["x"].value() == b["x"].value() == 1
+    assert [(lost.path, lost.value) for lost in b["x"].superseded()] == [("/text:x", "a")]
+    a["x"] += 1
+    assert (a["x"].value(), a["x"].superseded()) == (2, [])
+
+
+def test_concurrent_assignments_of_an_element_leave_one(regions):
+    a, b = regions.spaces("s")
+    a["seats"] = ["free", "free"]
+    regions.settle()
+    regions.cut()
+    a["seats"][0] = "ann"
+    b["seats"][0] = "bob"
+    regions.heal()
+    assert a["seats"].value() == b["seats"].value() in (["ann", "free"], ["bob", "free"])
+
+
+@pytest.mark.parametrize(
+    ("first", "amount"), [(1e300, 1.0), (1e-30, 1e-30), (2**70, 1), (1, 2**70)]
+)
+def test_numbers_beyond_a_counter_are_added_as_in_python(s, first, amount):
+    s["x"] = first
+    s["x"] += amount
+    assert s["x"].value() == first + amount
 
 
 @pytest.mark.parametrize(
     ("statement", "shown"),
     [
-        ("s.counter('name').add(1)", 'space.counter("name").put(value)'),
+        ("s.counter('name').add(1)", "holds a register, not a number"),
         ("s.counter('name').value()", 'space["name"]'),
         ("s.read(s.counter('name'))", 'space["name"]'),
-        ("s.text('name').append('!')", 'space.text("name").put(value)'),
-        ("s.bounded_counter('ten').take(1)", 'space.bounded_counter("ten").add(value)'),
-        ("s.set('list').add(1)", 'space.list("list")'),
+        ("s.text('name').append('!')", "assign a new value or remove it first"),
+        ("s.bounded_counter('ten').take(1)", "not a bounded_counter"),
+        ("s.set('list').add(1)", "holds a list, not a set"),
         ("len(s.log('list'))", 'space.list("list")'),
-        ("s.counter('user').put(1)", 'space["user"].delete()'),
-        ("s['user'].append(1)", 'space["user"]'),
-        ("s['user'][0] = 1", 'space["user"]'),
-        ("s['rows'][0]['n'].append(1)", 'space.list("rows")[0]["n"]'),
-        ("with s.transaction() as t: t['new'] = 'a'; t['new'] += 1", 't.counter("new").put('),
+        ("s['user'].append(1)", "holds a map, not a list"),
+        ("s['user'][0] = 1", "holds a map, not a list"),
+        ("s['rows'][0]['n'].append(1)", "holds a register, not a list"),
+        ("with s.transaction() as t: t['new'] = 'a'; t['new'] += 1", "not a number"),
         ("with s.transaction() as t: t['name'] += 'a'", 'space["name"].value()'),
         ("s['calls'].add(1)", 'space.counter("calls").add(...)'),
         ("s['list'].items()", 'space["list"].value()'),

@@ -153,18 +153,20 @@ def test_a_float_counter_sums_concurrent_costs_as_decimals(regions: Regions) -> 
     assert not cost.exists()
 
 
-def test_a_bounded_counter_gives_only_what_is_here(regions: Regions) -> None:
-    a, b = regions.spaces("s")
+def test_a_local_take_spends_only_the_rights_of_its_node(regions: Regions, until: Callable) -> None:
+    a, b = regions.a.space("s"), regions.b.space("s", exclusive="local")
     here, there = a.bounded_counter("seats"), b.bounded_counter("seats")
     here.create(0)
     here.add(10)
     here.transfer(4, to=b.replica())
     regions.settle()
-    there.take(3)
+    there.take(2)
     with pytest.raises(rejoin.OutOfRange):
-        there.take(2)
+        there.take(3)
+    assert (there.value(), there.rights().here, here.rights().here) == (8, 2, 6)
     assert there.ask(1).event
-    assert (there.value(), there.rights().here, here.rights().here) == (7, 1, 6)
+    until(lambda: there.rights().here == 3)
+    assert (there.value(), here.rights().here) == (8, 5)
 
 
 def test_what_expires_goes_on_both_sides_of_a_cut(regions: Regions, until: Callable) -> None:

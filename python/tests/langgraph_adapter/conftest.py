@@ -69,6 +69,12 @@ class Chat:
     def state(self) -> Any:
         return self.graph.get_state(self.config)
 
+    @property
+    def newest(self) -> Any:
+        """The config of a run that continues the newest branch without a merge."""
+        ends = self.saver.ends(self.config)
+        return ends[0] if len(ends) > 1 else self.config
+
     def merge(self) -> Merged:
         return merge(self.graph, self.config)
 
@@ -245,6 +251,11 @@ class Agent:
         messages = state.values.get("messages", [])
         assert not unanswered(messages) or state.next, outline(messages)
         return outline(messages)
+
+
+@pytest.fixture
+def scripted_model() -> ScriptedModel:
+    return ScriptedModel()
 
 
 @pytest.fixture

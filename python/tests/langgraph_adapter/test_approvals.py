@@ -18,7 +18,7 @@ from langchain_core.runnables import RunnableLambda
 from langgraph.graph import START, StateGraph
 from langgraph.types import Command, RetryPolicy, Send, interrupt
 
-from rejoin.langgraph import RejoinSaver, ResumeRefused, _continuation, _waits, auto_merge
+from rejoin.langgraph import RejoinSaver, ResumeRefused, _continuation, _waits, auto_merge, decide
 from rejoin.langgraph._threads.scopes import ByThread
 
 PATIENT = 60
@@ -29,10 +29,20 @@ class Order(TypedDict):
     log: Annotated[list[str], operator.add]
 
 
+class Failing(BaseCallbackHandler):
+    """Fails each task before its node starts."""
+
+    raise_error = True
+
+    def on_chain_start(self, *_, parent_run_id=None, **__):
+        if parent_run_id:
+            raise ZeroDivisionError
+
+
 class Shop:
     """A graph that asks for approval and then pays. `report` learns of "start" and of payments."""
 
-    def __init__(self, space, kind="sync", *, once=True, timeout=PATIENT, report=None):
+    def __init__(self, space, kind="sync", *, once=True, timeout=PATIENT, report=None, lease=15):
         self.events = []
         report = report or self.events.append
 
@@ -50,7 +60,7 @@ class Shop:
             node = StateGraph(Order).add_node(pay).add_edge(START, "pay").compile()
         builder = StateGraph(Order).add_node("pay", node, retry_policy=RetryPolicy())
         graph = builder.add_edge(START, "pay").compile(RejoinSaver(space))
-        self.graph = auto_merge(graph, resume_once=once, resume_timeout=timeout)
+        self.graph = auto_merge(graph, resume_once=once, resume_timeout=timeout, lease=lease)
 
     def ask(self, thread=THREAD):
         (asked,) = self.graph.invoke({"log": []}, thread)["__interrupt__"]
@@ -62,9 +72,8 @@ class Shop:
 
     def abandon(self, command):
         """Leaves the thread answered but not started."""
-        chunks = self.graph.stream(command, THREAD, stream_mode="values")
-        next(chunks)
-        chunks.close()
+        with pytest.raises(ZeroDivisionError):
+            self.graph.invoke(command, {**THREAD, "callbacks": [Failing()]})
         assert self.events == []
 
 
@@ -131,7 +140,8 @@ async def cancel_at(callbacks, library, work):
         ("anyio", "sync", "messages"),
     ],
 )
-def test_a_run_is_cancelled_at_every_await(node, sent, library, kind, mode):
+@pytest.mark.usefixtures("sent")
+def test_a_run_is_cancelled_at_every_await(node, library, kind, mode):
     space = node.space(f"cancelled-{library}-{kind}", wait="applied")
     shop, outcomes = Shop(space, kind, timeout=0), []
     for number in itertools.count():
@@ -142,19 +152,24 @@ def test_a_run_is_cancelled_at_every_await(node, sent, library, kind, mode):
             async for _ in shop.graph.astream(command, thread, stream_mode=mode):
                 pass
 
-        sent.clear()
-        if not asyncio.run(cancel_at(number, library, approve)):
+        async def leave(number=number):
+            was_cancelled = await cancel_at(number, library, approve)
+            while _waits._detached:
+                await asyncio.wait(_waits._detached)
+            return was_cancelled
+
+        if not asyncio.run(leave()):
             break
         has_started = bool(shop.events)
-        has_spent = any("register:run" in str(request) for request in sent)
         try:
             asyncio.run(approve())
-            outcomes.append("given back" if has_spent else "repeated")
+            outcomes.append("repeated")
         except ResumeRefused as error:
             outcomes.append(error.reason)
-        assert (outcomes[-1] in ("started", "resumed")) == has_started, number
+        assert outcomes[-1] == ("resumed" if has_started else "repeated"), number
         assert shop.events == ["start", "yes"], number
-    assert {"repeated", "given back", "resumed"} <= set(outcomes)
+        assert shop.graph.get_state(thread).values["log"] == ["yes"], number
+    assert [stage for stage, _ in itertools.groupby(outcomes)] == ["repeated", "resumed"]
     assert shop.events == ["start", "yes"]
 
 
@@ -170,7 +185,7 @@ def die_at(moment, action):
         moments, route = itertools.count(), ByThread._for
 
         def tick():
-            if next(moments) == moment:
+            if threading.current_thread().name != "rejoin-lease" and next(moments) == moment:
                 os.kill(os.getpid(), signal.SIGKILL)
 
         class Deadly:
@@ -204,7 +219,7 @@ def test_the_process_is_killed_at_every_request(space, tmp_path, kind):
         with ledger.open("a") as file:
             print(event, file=file)
 
-    shop, outcomes = Shop(space, kind, timeout=0, report=report), []
+    shop, outcomes = Shop(space, kind, timeout=0, report=report, lease=0.05), []
     for moment in itertools.count():
         thread = thread_of(moment)
         asked = shop.ask(thread)
@@ -220,8 +235,7 @@ def test_the_process_is_killed_at_every_request(space, tmp_path, kind):
                 outcomes.append("unanswered" if "__interrupt__" in result else "continued")
             except ResumeRefused as error:
                 outcomes.append(error.reason)
-                shop.graph.checkpointer.take_over(thread)
-                shop.graph.invoke(None, thread)
+                decide(shop.graph, thread, repeat=True)
             if outcomes[-1] == "unanswered":
                 shop.answer(asked, "yes", thread)
         assert [line for line in ledger.read_text().split() if line != "start"] == ["yes"]

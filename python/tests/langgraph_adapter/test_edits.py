@@ -4,7 +4,7 @@ import pytest
 from langchain_core.messages import HumanMessage
 from langgraph.types import Command
 
-from rejoin.langgraph import Merged, auto_merge
+from rejoin.langgraph import Merged, ResumeRefused, auto_merge
 
 DURABILITIES = ["sync", "exit"]
 
@@ -133,7 +133,8 @@ def test_a_replaced_interrupt_cannot_be_resumed(regions, a, b):
     regions.heal()
     a.say("edited", at=start)
     assert (a.merge().unjoined, a.state.next) == ([], ())
-    a.graph.invoke(Command(resume={asked.id: "yes"}), a.config)
+    with pytest.raises(ResumeRefused, match="not pending"):
+        a.graph.invoke(Command(resume={asked.id: "yes"}), a.config)
     assert a.words() == ["hello", "edited"]
 
 

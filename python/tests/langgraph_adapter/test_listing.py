@@ -72,6 +72,28 @@ async def test_the_metadata_of_a_run_outlives_updates_merges_and_pruning(regions
     assert list(space["labels"]["t"]) == list(space["checkpoints"]["t"])
 
 
+@pytest.mark.usefixtures("with_and_without_index")
+@pytest.mark.parametrize("place", ["metadata", "configurable"])
+@pytest.mark.parametrize("later", [None, ["work"], "x" * 2000], ids=["none", "list", "long"])
+def test_a_thread_leaves_a_listing_when_its_value_is_no_longer_indexed(chat, place, later):
+    def run(**metadata):
+        chat.say("hi", at=chat.config | {place: chat.config.get(place, {}) | metadata})
+
+    saver = chat.saver
+    run(folder="work", user="ada")
+    run(folder=later)
+    run()
+    saver.reindex()
+    saver.copy_thread("t", "copy")
+    assert ids(saver.list_threads({"folder": "work"})) == []
+    assert [each.metadata for each in saver.list_threads().threads] == [{"user": "ada"}] * 2
+    assert not any("rejoin" in key for each in saver.list(None) for key in each.checkpoint)
+    run(folder="work")
+    assert ids(saver.list_threads({"folder": "work"})) == ["t"]
+    run(folder=later)
+    assert ids(saver.list_threads({"folder": "work"})) == []
+
+
 def test_copies_are_listed_and_removed_threads_are_not(space, node, until):
     saver = RejoinSaver(space)
     for name in "kept", "deleted", "undone":

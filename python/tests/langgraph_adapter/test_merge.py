@@ -69,7 +69,7 @@ def test_any_order_of_cuts_and_merges_keeps_each_turn_once(
                 assert chat.merge().unjoined == []
             else:
                 said.append(f"word {len(said):02}")
-                chat.say(said[-1], durability=chance.choice(DURABILITIES))
+                chat.say(said[-1], at=chat.newest, durability=chance.choice(DURABILITIES))
         regions.heal()
     assert a.merge().unjoined == []
     regions.settle()

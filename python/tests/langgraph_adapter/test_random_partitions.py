@@ -12,7 +12,8 @@ from itertools import islice
 import pytest
 from langchain_core.messages import HumanMessage
 
-from rejoin.langgraph import RejoinSaver, ResumeRefused, auto_merge
+from rejoin.langgraph import RejoinSaver, ResumeRefused, UnmergedBranches, auto_merge
+from rejoin.langgraph._merge.branches import merge_without_graph
 
 PLANS = ["", "look", "pay", "pay", "pay pay look", "look then pay", "pay then pay", "delegate look"]
 
@@ -93,12 +94,12 @@ def edit_and_overlap(regions, a, b, seed):
             if draw < 0.3:
                 turns.replace(chat, durability)
             elif draw < 0.45:
-                running = turns.start(chat, "exit")
+                running = turns.start(chat, "exit", chat.newest)
                 next(running)
-                turns.say(chat, durability)
+                turns.say(chat, durability, chat.newest)
                 list(running)
             else:
-                turns.say(chat, durability)
+                turns.say(chat, durability, chat.newest)
         regions.heal()
         turns.replicate()
     a.merge()
@@ -136,8 +137,17 @@ def converse_and_approve(regions, agent_on, seed):
         assert set(Counter(line for line in agent.transcript() if line in said).values()) <= {1}
 
     def act(agent):
-        if not is_automatic and chance.random() < 0.5:
+        try:
+            if not is_automatic and chance.random() < 0.5:
+                merge(agent)
+            elif not is_automatic:  # as the saver would, but it only logs the report
+                reports.append(merge_without_graph(agent.saver, "t"))
+            act_on_merged(agent)
+        except UnmergedBranches:
+            assert not is_automatic
             merge(agent)
+
+    def act_on_merged(agent):
         pending = agent.state.interrupts
         if seed % 3 and chance.random() < 0.2:
             turns.replace(agent, agent.durability)

@@ -141,9 +141,10 @@ def test_take_over_replaces_a_lost_holder(regions, agents):
         b.saver.take_over({"configurable": {"thread_id": "other"}})
 
 
-def test_an_old_or_unguarded_checkpoint_has_no_right(agents):
+def test_an_old_checkpoint_has_no_right(regions, agents):
     a, _ = agents()
     (asked,) = a.say("1 pay")["__interrupt__"]
+    del regions.a.space("threads")["resumes"]
     paused = a.state.config
     guard(a)
     assert "without resume_once" in str(refusal(a.answer))

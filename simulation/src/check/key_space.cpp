@@ -19,6 +19,7 @@ constexpr Type leaf_types[] = {
     Type::log,
     Type::bounded_counter,
     Type::tree,
+    Type::map,
 };
 
 std::string numbered(std::string_view prefix, std::uint64_t number, std::string_view suffix = {}) {
@@ -26,6 +27,12 @@ std::string numbered(std::string_view prefix, std::uint64_t number, std::string_
   name += std::to_string(number);
   name += suffix;
   return name;
+}
+
+// Each type has a letter of its own; registers have "k".
+std::string leaf_name(Type type, std::uint64_t number) {
+  constexpr std::string_view letters = "?vlsrkwxncef?tbgoz";
+  return numbered(letters.substr(static_cast<std::size_t>(type), 1), number);
 }
 
 }  // namespace
@@ -40,11 +47,11 @@ KeySpace::KeySpace(std::uint64_t names, bool with_sorted_sets) {
   for (ContainerIndex container = 0; container < free_containers_; ++container) {
     for (const Type type : leaf_types) {
       for (std::uint64_t i = 0; i < names; ++i) {
-        add_leaf(container, numbered("k", i), type);
+        add_leaf(container, leaf_name(type, i), type);
       }
     }
     for (std::uint64_t i = 0; with_sorted_sets && i < names; ++i) {
-      add_leaf(container, numbered("k", i), Type::sorted_set);
+      add_leaf(container, leaf_name(Type::sorted_set, i), Type::sorted_set);
     }
   }
   free_leaves_ = leaves_.size();
@@ -79,7 +86,7 @@ void KeySpace::add_leaf(ContainerIndex container, const std::string& name, Type 
     path = path.map(step);
   }
   path = path.child(type, Value(name));
-  place += '/' + name + " (" + std::string(to_string(type)) + ')';
+  place += '/' + name + " (" + std::string(type == Type::map ? "any type" : to_string(type)) + ')';
   leaves_.push_back(Leaf{container, name, type, std::move(place), std::move(path)});
 }
 

@@ -23,15 +23,15 @@ struct Container {
 struct Leaf {
   ContainerIndex container;
   std::string name;
-  Type type;
-  std::string place;  // "/data/m0/k0 (counter)", for people
+  Type type;          // `map` for a mixed leaf, whose type changes
+  std::string place;  // "/data/m0/c0 (counter)", for people
   Path path;
 };
 
 // Indices are stable for a run.
 class KeySpace {
  public:
-  // `names`: children of each type in each map. Names repeat over types on purpose.
+  // `names`: children of each type in each map.
   explicit KeySpace(std::uint64_t names, bool with_sorted_sets = false);
 
   const std::vector<Container>& containers() const { return containers_; }

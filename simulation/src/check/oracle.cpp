@@ -190,7 +190,8 @@ std::vector<std::string> Oracle::history(LeafIndex leaf, const Clock& clock) con
                                    "end_request",  "tree_place",
                                    "tree_remove",  "tree_write",
                                    "score_set",    "score_add",
-                                   "score_remove", "remove_leaf",
+                                   "score_remove", "assign",
+                                   "edit",         "remove_leaf",
                                    "create",       "remove_container"};
   const Dense view = dense(clock);
   std::vector<ReplicaId> replicas(writers_.size());
@@ -202,6 +203,9 @@ std::vector<std::string> Oracle::history(LeafIndex leaf, const Clock& clock) con
     std::string line = Dot{commit.replica, commit.last}.to_string();
     line += commit.lost ? " lost " : shown(ref, view) ? " in " : " out ";
     line += names[static_cast<std::size_t>(what.kind)];
+    if (what.kind == Op::Kind::assign || what.kind == Op::Kind::edit) {
+      line += ' ' + std::string(to_string(what.type));
+    }
     line += ' ' + std::to_string(what.amount) + ' ' + what.value.to_string();
     for (const auto element : what.elements) line += ' ' + std::to_string(element);
     if (!what.replica.is_nil()) line += " of " + what.replica.short_name();
@@ -276,6 +280,8 @@ std::optional<std::string> Oracle::compare_leaf(const Document& document, LeafIn
       wrong = compare_sorted_set(map.sorted_set(place.name), ops);
       break;
     case Type::map:
+      wrong = compare_mixed(map, place.name, ops);
+      break;
     case Type::element:
       break;
   }

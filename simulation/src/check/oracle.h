@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -48,6 +49,8 @@ struct Op {
     score_set,     // sorted set: the member `value`, to `amount` quarters
     score_add,     // the same, by `amount` quarters
     score_remove,  // the member `value`
+    assign,        // mixed leaf: `value`, or `elements` as an array or as the names in a map
+    edit,          // mixed leaf: adds `amount` quarters to a number, or `elements` to a container
     remove_leaf,
     create,            // container: exists from now on
     remove_container,  // everything below it
@@ -67,6 +70,8 @@ struct Op {
   // tree_place, tree_remove: it also wrote the places of other nodes, where they stood.
   bool keeps_others = false;
   bool moves = false;  // tree_place: a node that was there
+  Type type = Type::map;                         // assign, edit
+  std::vector<std::int64_t> seen_elements = {};  // edit, of a list: those that it showed
 };
 
 // Scores are multiples of this, so that their sums are exact in any order.
@@ -153,6 +158,10 @@ class Oracle {
   std::string compare_flag(const FlagView& shown, Type type, const Refs& ops) const;
   std::string compare_set(const SetView& shown, Type type, const Refs& ops) const;
   std::string compare_sorted_set(const SortedSetView& shown, const Refs& ops) const;
+  std::string compare_mixed(const MapView& map, const std::string& name, const Refs& ops) const;
+  std::string compare_number(double shown, const Refs& writes) const;
+  std::string compare_members(const std::multiset<std::int64_t>& shown, const Refs& writes,
+                              const Refs& ops) const;
   // What a bounded counter holds.
   struct Escrow {
     std::int64_t bound = 0;

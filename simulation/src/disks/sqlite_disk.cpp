@@ -72,6 +72,7 @@ Result<std::vector<node::StoredSpace>> SqliteDisk::load_paged(
 }
 
 Result<std::vector<node::StoredSpace>> SqliteDisk::look() {
+  kill();  // a store cannot be opened twice
   const auto files = vfs_.snapshot();
   auto stored = open();
   kill();
@@ -125,7 +126,7 @@ void SqliteDisk::end_spoiling() {
 
 Disk::Left SqliteDisk::crash(const node::PersistBatch* under_way) {
   Random luck = luck_();
-  if (under_way != nullptr) {
+  if (under_way != nullptr && storage_) {  // look() may have closed the store
     vfs_.stop_at = vfs_.operations + 1 + luck.below(expected_write_operations(luck) + 2);
     (void)storage_->write(*under_way);
   }

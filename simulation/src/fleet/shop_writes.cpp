@@ -135,7 +135,7 @@ Status ShopWrites::write_unchecked(MapRef root, Random& random) {
     case 0:
       return random.below(3) == 0 ? root.counter("stock").reset() : root.counter("stock").add(1);
     case 1: {
-      SetRef tags = root.set("tags", random.coin() ? Type::set : Type::remove_wins_set);
+      SetRef tags = random.coin() ? root.set("tags") : root.set("bans", Type::remove_wins_set);
       return random.coin() ? tags.add(small) : tags.remove(small);
     }
     case 2: {

@@ -43,8 +43,12 @@ inline constexpr CoreCounter counter_names[] = {
     {"rebases", &node::CoreCounters::rebases},
     {"repairs", &node::CoreCounters::repairs},
     {"writes held", &node::CoreCounters::writes_held},
+    {"conflicts", &node::CoreCounters::conflicts},
     {"spaces suspended", &node::CoreCounters::spaces_suspended},
     {"spaces woken", &node::CoreCounters::spaces_woken},
+    {"ownership transfers", &node::CoreCounters::ownership_transfers},
+    {"owners met", &node::CoreCounters::owners_met},
+    {"nonexclusive writes", &node::CoreCounters::nonexclusive_writes},
 };
 static_assert(std::size(counter_names) * sizeof(std::uint64_t) == sizeof(node::CoreCounters),
               "a counter of the core has no name here");

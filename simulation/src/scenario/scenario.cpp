@@ -238,6 +238,7 @@ void read_workload(TomlTable table, WorkloadOptions& workload) {
   table.read("large_every", workload.large_every);
   table.read("backlog_every", workload.backlog_every);
   table.read("spending_every", workload.spending_every);
+  table.read("exclusive_every", workload.exclusive_every);
   table.read("shown_within", workload.shown_within);
   table.read("token_wait", workload.token_wait);
   table.read("expiry", workload.expiry);
@@ -276,7 +277,8 @@ void read_workload(TomlTable table, WorkloadOptions& workload) {
     table.problem("value_bytes", "workload.value_bytes: expected at most 1048576");
   }
   for (const auto& [key, every] : {std::pair("backlog_every", workload.backlog_every),
-                                   std::pair("spending_every", workload.spending_every)}) {
+                                   std::pair("spending_every", workload.spending_every),
+                                   std::pair("exclusive_every", workload.exclusive_every)}) {
     if (every.high == Duration(0) || every.low >= std::chrono::milliseconds(1)) continue;
     table.problem(key, "workload." + std::string(key) + ": expected 0s, or at least 1ms");
   }

@@ -198,6 +198,7 @@ void write_workload(Table table, const WorkloadOptions& workload, const Workload
   table.differing("ephemeral_space", workload.ephemeral_space, standard.ephemeral_space);
   table.differing("backlog_every", workload.backlog_every, standard.backlog_every);
   table.differing("spending_every", workload.spending_every, standard.spending_every);
+  table.differing("exclusive_every", workload.exclusive_every, standard.exclusive_every);
   table.differing("large_bytes", workload.large_bytes, standard.large_bytes);
   table.differing("large_every", workload.large_every, standard.large_every);
   table.differing("shown_within", workload.shown_within, standard.shown_within);

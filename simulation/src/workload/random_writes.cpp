@@ -64,24 +64,25 @@ Status RandomWrites::write_one(const Where& where, Transaction& transaction, std
   }
   const auto target = static_cast<LeafIndex>(random.below(keys_->free_leaves()));
   const Leaf& leaf = keys_->leaves()[target];
-  return write_leaf(where, container_ref(transaction, keys_->containers()[leaf.container]), target,
-                    ops);
+  const MapRef map = container_ref(transaction, keys_->containers()[leaf.container]);
+  if (leaf.type != Type::map) return write_leaf(where, map, target, ops);
+  return options_.writes_type(Type::map) ? write_mixed(transaction, map, target, ops) : Status();
 }
 
 Status RandomWrites::remove_something(Transaction& transaction, std::vector<Op>& ops) {
   Random& random = cluster_->random();
   // Removing what does not exist is nothing: it does not even take away what keeps an element of a
   // remove-wins set out.
-  const auto remove = [&](MapRef parent, const std::string& name, Type type, Op::Kind kind,
+  const auto remove = [&](MapRef parent, const std::string& name, Op::Kind kind,
                           std::uint32_t target) {
-    if (parent.contains(name, type)) ops.push_back(Op{kind, target, 0, {}, {}, 0, 0});
-    return parent.remove(name, type);
+    if (parent.type_of(name)) ops.push_back(Op{kind, target, 0, {}, {}, 0, 0});
+    return parent.remove(name);
   };
   if (random.chance(percent(40))) {
     const auto target = static_cast<LeafIndex>(random.below(keys_->free_leaves()));
     const Leaf& leaf = keys_->leaves()[target];
     return remove(container_ref(transaction, keys_->containers()[leaf.container]), leaf.name,
-                  leaf.type, Op::Kind::remove_leaf, target);
+                  Op::Kind::remove_leaf, target);
   }
   const auto target = static_cast<ContainerIndex>(random.below(keys_->removable_containers()));
   const Container& container = keys_->containers()[target];
@@ -90,7 +91,7 @@ Status RandomWrites::remove_something(Transaction& transaction, std::vector<Op>&
     parent =
         container_ref(transaction, keys_->containers()[static_cast<std::size_t>(container.parent)]);
   }
-  return remove(parent, container.name, Type::map, Op::Kind::remove_container, target);
+  return remove(parent, container.name, Op::Kind::remove_container, target);
 }
 
 Status RandomWrites::write_pair(Transaction& transaction, std::vector<Op>& ops) {

@@ -41,6 +41,7 @@ class RandomWrites {
                                std::vector<Op>& ops);
   Status write_tree(const Where& where, MapRef map, LeafIndex index, std::vector<Op>& ops);
   Status write_sorted_set(MapRef map, LeafIndex index, std::vector<Op>& ops);
+  Status write_mixed(Transaction& transaction, MapRef map, LeafIndex index, std::vector<Op>& ops);
   Status write_pair(Transaction& transaction, std::vector<Op>& ops);
   Value some_value();
   Value some_number();

@@ -95,7 +95,7 @@ class SpendingWorkload final : public Workload {
       if (!expiry_of(user)) return user_name(number) + " has lost its TTL";
       const FixedDecimal cost = FloatCounterView(user.map("cost")).exact();
       const FixedDecimal expected = from_picos(user.counter("picos").value());
-      if (cost != expected || !is_float_counter(user.map("cost"))) {
+      if (cost != expected || user.type_of("cost") != Type::counter) {
         return user_name(number) + " has spent " + cost.to_string() + ", not " +
                expected.to_string();
       }

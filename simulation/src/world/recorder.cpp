@@ -282,13 +282,13 @@ void Recorder::committed(NodeIndex node, const std::string& space, const Event& 
   drop_repeated_mark();
 }
 
-// The document has the result of only the last write to each cell.
 // Recording must not change a run, so it neither loads cells nor affects which ones are evicted.
 std::string Recorder::reading(NodeIndex node, const Document& document, const Path& cell) const {
   if (small_caches_.contains(node) || has_evicted(document)) return "changes";
   return cell_reading(document, cell);
 }
 
+// The document has the result of only the last write to each cell.
 void Recorder::read_results(NodeIndex node, const std::vector<RecentWrite>& writes,
                             const Document& document) {
   std::set<Path> seen;

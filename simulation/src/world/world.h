@@ -100,6 +100,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   friend class Application;
   friend class Clones;
   friend class Connections;
+  friend class ExclusiveWorkload;
   friend class Fleet;
   friend class Healing;
   friend class MemberChanges;

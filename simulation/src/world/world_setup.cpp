@@ -5,6 +5,7 @@
 #include "application/application.h"
 #include "attachments/attachment_clients.h"
 #include "config/startup.h"
+#include "exclusive/exclusive_workload.h"
 #include "fleet/fleet.h"
 #include "network/topology.h"
 #include "rejoin/node/node.h"
@@ -23,8 +24,11 @@ namespace {
 // fixed cluster, a node knows only its peers.
 bool can_list_members(const Scenario& scenario) { return scenario.nodes.size() <= 1'024; }
 
-std::unique_ptr<Workload> workload_of(const Scenario& scenario, const RunOptions& options) {
+std::unique_ptr<Workload> workload_of(World& world, const RunOptions& options) {
   if (options.workload) return options.workload();
+  const Scenario& scenario = world.scenario();
+  if (scenario.workload.exclusive_every.high > Duration(0))
+    return std::make_unique<ExclusiveWorkload>(world);
   if (scenario.workload.backlog_every.high > Duration(0))
     return make_backlog_workload(scenario.workload);
   if (scenario.workload.spending_every.high > Duration(0))
@@ -56,7 +60,7 @@ World::World(const Scenario& scenario, const RunOptions& options)
     workload_ = std::move(fleet);
     if (options.workload) fail(Promise::workload, "a [fleet] cannot run a workload of your own");
   } else {
-    workload_ = workload_of(scenario, options);
+    workload_ = workload_of(*this, options);
   }
   network_ = std::make_unique<Network>(scenario, random_, queue_, schedule_, trace_, connections_);
   services_ = std::make_unique<HostServices>(

@@ -55,9 +55,8 @@ def test_one_command_erases_a_path_in_all_matching_spaces(chain):
     hub.put("catalogue", "/customers/c1/a", 1)
     shops["shop-2"].stop()
 
-    assert "type" in error_of(hub.run("erase", "--spaces", "shop-*", "/customers/c1"))
     assert "no space" in error_of(hub.run("erase", "--spaces", "kiosk-*", "/customers/map:c1"))
-    output_of(hub.run("erase", "--spaces", "shop-*", "/customers/map:c1"))
+    output_of(hub.run("erase", "--spaces", "shop-*", "/customers/c1"))
     assert [hub.get(name, "/customers") for name in shops] == [{"c2": 2}] * 3
     assert hub.get("catalogue", "/customers/c1/a") == 1
 

@@ -151,9 +151,10 @@ def test_a_reload_makes_no_device_a_member_and_no_member_a_device(chain):
 def test_one_carry_table_answers_for_all_shops(chain):
     answers = '[[carry]]\nspaces = "shop-*"\n[[carry.answers]]\ncounter = "/stock"\nkeep = 2\n'
     hub = chain.hub(SHOPS + answers)
+    chain.timers += "exclusive.wait_ms = 300\n"
 
-    def takes(shop, op, amount):
-        ops = [{"op": op, "path": "/bounded_counter:stock", "amount": amount}]
+    def takes(shop, amount):
+        ops = [{"op": "add", "path": "/bounded_counter:stock", "amount": -amount}]
         return shop.answer("apply", space=shop.name, ops=ops)["ok"]
 
     for shop in [chain.device(hub, f"shop-{number}") for number in range(3)]:
@@ -161,10 +162,8 @@ def test_one_carry_table_answers_for_all_shops(chain):
         hub.wait_for(shop.name, "/open", True)
         hub.write(shop.name, {"op": "add", "path": "/bounded_counter:stock", "amount": 10})
         shop.wait_for(shop.name, "/stock", 10)
-        assert not takes(shop, "add", -1)
-        assert takes(shop, "ask", 10)
-        wait_until(lambda s=shop: takes(s, "add", -8), "the rights")
-        assert not takes(shop, "add", -1)
+        wait_until(lambda s=shop: takes(s, 8), "the rights")
+        assert not takes(shop, 1)
 
 
 def test_a_hub_requires_an_attachment_and_shows_which_devices_have_it(chain):

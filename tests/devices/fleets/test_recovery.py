@@ -10,8 +10,10 @@ BUDGET = "/bounded_counter:budget"
 
 
 def spends(node, space, amount):
+    """With the node's own rights."""
     ops = [{"op": "add", "path": BUDGET, "amount": -amount}]
-    return node.answer("apply", space=space, ops=ops, wait={"durable": True})["ok"]
+    fields = {"ops": ops, "exclusive": "local", "wait": {"durable": True}}
+    return node.answer("apply", space=space, **fields)["ok"]
 
 
 def create_budget(node, space):

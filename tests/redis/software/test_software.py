@@ -1,7 +1,7 @@
 """Each row of the table of software in docs/how-to/redis.md, checked by running that software.
 
 The software needs other packages than this pytest has, so each file in checks/ runs as a process
-of its own, against two new nodes.
+of its own, against two new nodes. Database 0 has the default settings, and database 1 local rules.
 """
 
 import fcntl
@@ -31,38 +31,33 @@ ACCESS = f"""
 [[access]]
 name = "app"
 token_hash = "sha256:{hashlib.sha256(TOKEN.encode()).hexdigest()}"
-spaces = ["redis"]
+spaces = ["redis", "local"]
 may = "write"
 """
-EVERY_NODE, ONE_NODE, NO_NODE = "Every node", "One node", "No node"
+CONFIG = f'exclusive.local = ["local"]\n{ACCESS}'
+DATABASES = 'databases = ["redis", "local"]'
 
 
 class Row(NamedTuple):
     software: str
     package: str
-    works_on: str
     check: str
 
 
 ROWS = [
-    Row("Django's cache", "django", EVERY_NODE, "check_django.py"),
-    Row("Django's sessions", "django", EVERY_NODE, "check_django.py"),
-    Row("OpenAI Agents SDK", "openai-agents", EVERY_NODE, "check_openai_agents.py"),
-    Row("LiteLLM's spend counter", "litellm", EVERY_NODE, "check_litellm.py"),
-    Row("Socket.IO's Redis adapter", "@socket.io/redis-adapter", EVERY_NODE, "check_socket_io.js"),
-    Row("`channels_redis`: groups", "channels-redis", EVERY_NODE, "check_channels.py"),
-    Row("rate-limiter-flexible", "rate-limiter-flexible", EVERY_NODE, "check_flexible.js"),
-    Row("`limits`: fixed and moving window", "limits", EVERY_NODE, "check_limits.py"),
-    Row("`limits`: sliding window counter", "limits", ONE_NODE, "check_limits.py"),
-    Row("redis-py's `Lock`", "redis", ONE_NODE, "check_lock.py"),
-    Row("`channels_redis`: workers", "channels-redis", ONE_NODE, "check_channels.py"),
-    Row("Celery", "celery", ONE_NODE, "check_celery.py"),
-    Row("RQ", "rq", ONE_NODE, "check_rq.py"),
-    Row("Huey", "huey", ONE_NODE, "check_huey.py"),
-    Row("BullMQ", "bullmq", ONE_NODE, "check_bullmq.js"),
-    Row("`channels_redis`: large messages", "channels-redis", NO_NODE, "check_channels.py"),
-    Row("Celery: large results in a chord", "celery", NO_NODE, "check_celery.py"),
-    Row("Huey: large delayed tasks", "huey", NO_NODE, "check_huey.py"),
+    Row("Django's cache", "django", "check_django.py"),
+    Row("Django's sessions", "django", "check_django.py"),
+    Row("OpenAI Agents SDK", "openai-agents", "check_openai_agents.py"),
+    Row("LiteLLM's spend counter", "litellm", "check_litellm.py"),
+    Row("Socket.IO's Redis adapter", "@socket.io/redis-adapter", "check_socket_io.js"),
+    Row("`channels_redis`", "channels-redis", "check_channels.py"),
+    Row("rate-limiter-flexible", "rate-limiter-flexible", "check_flexible.js"),
+    Row("`limits`", "limits", "check_limits.py"),
+    Row("redis-py's `Lock`", "redis", "check_lock.py"),
+    Row("Celery", "celery", "check_celery.py"),
+    Row("RQ", "rq", "check_rq.py"),
+    Row("Huey", "huey", "check_huey.py"),
+    Row("BullMQ", "bullmq", "check_bullmq.js"),
 ]
 
 
@@ -118,27 +113,32 @@ def command_for(row, folder):
     return ["node", row.check]
 
 
-def knows_what_its_peer_supports(url):
-    """Until it does, a node refuses sorted sets, and does not merge float increments."""
+def is_connected(url):
+    """Until it knows what its peer supports, a node refuses sorted sets."""
     with redis.from_url(url) as client:
         try:
             client.zadd("probe", {"member": 0})
+            client.zpopmin("probe")
         except redis.ResponseError:
             return False
-        client.delete("probe")
         return True
 
 
 @pytest.fixture
 def environment(tmp_path):
     """Describes two connected nodes. Nothing is inherited that could name another server."""
-    with RedisNode(tmp_path, "a", ACCESS, "") as a, RedisNode(tmp_path, "b", ACCESS, "") as b:
+    with (
+        RedisNode(tmp_path, "a", CONFIG, DATABASES) as a,
+        RedisNode(tmp_path, "b", CONFIG, DATABASES) as b,
+    ):
         a.dial(b)
-        urls = [f"redis://:{TOKEN}@127.0.0.1:{node.port}/0" for node in (a, b)]
-        wait_until(lambda: all(map(knows_what_its_peer_supports, urls)), "the nodes' connection")
+        urls = [f"redis://:{TOKEN}@127.0.0.1:{node.port}/{db}" for db in "01" for node in (a, b)]
+        wait_until(lambda: all(map(is_connected, urls)), "the nodes' connection")
         yield {
             "URL_A": urls[0],
             "URL_B": urls[1],
+            "LOCAL_URL_A": urls[2],
+            "LOCAL_URL_B": urls[3],
             "ADMIN_SOCKET_A": str(a.socket),
             "PATH": os.environ["PATH"],
             "HOME": str(tmp_path),
@@ -170,9 +170,7 @@ def test_the_table_lists_the_checked_software_with_its_pinned_versions():
     page = (ROOT / "docs/how-to/redis.md").read_text()
     section = page.split("\n## Tested software\n")[1].split("\n## ")[0]
     _header, _rule, *table = re.findall(r"^\| (.*?) \| (.*?) \| (.*?) \|", section, re.MULTILINE)
-    assert table == [(row.software, versions[row.package], row.works_on) for row in ROWS]
+    assert table == [(row.software, versions[row.package], "Every node") for row in ROWS]
     assert {row.check for row in ROWS} == {file.name for file in CHECKS.glob("check_*")}
     for row in ROWS:
-        # A row that claims "Every node" needs a test whose name starts with these words.
-        name = row.works_on.lower().replace(" ", "[ _]")
-        assert re.search(rf'test(_|\("){name}', (CHECKS / row.check).read_text()), row
+        assert re.search(r'test(_|\(")every[ _]node', (CHECKS / row.check).read_text()), row

@@ -21,6 +21,7 @@ SETTINGS = """member_away_after_ms = 30000
 forget_after_ms = 30000
 exchange_interval_ms = 400
 peer_timeout_ms = 4000
+exclusive.wait_ms = 1000  # less than a client waits, so that it sees the refusal
 log_format = "json"
 """
 ANSWERS = 'answers = [{ counter = "/budget" }]\n'

@@ -2,7 +2,6 @@
 
 import time
 from base64 import b64encode
-from contextlib import suppress
 
 from attached import content
 from encrypted import MARKER
@@ -84,8 +83,5 @@ def write(node, bucket, kind, label, random):
     if found["ok"] or "dot" in found:
         return Attempt(attempted, is_acknowledged=found["ok"])
     if kind == "spending" and found["error"]["code"] == "out_of_range":
-        with suppress(Refused):  # no other node may have any either
-            ask = {"op": "ask", "path": BUDGET, "amount": 1}
-            answer(node, "apply", space=bucket.space, ops=[ask])
         raise Refused("no rights")
     raise Refused(found["error"]["code"], found["error"]["message"])

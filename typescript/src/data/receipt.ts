@@ -20,12 +20,15 @@ export class Receipt {
   readonly token: string;
   /** The results of the operations that have one, such as `pop`, in order. */
   readonly results: NonNullable<Responses["apply"]["results"]>;
+  /** Whether the write ran on the space's owner, after all earlier exclusive writes. */
+  readonly exclusive: boolean;
   readonly #space: Space;
 
-  constructor(space: Space, { dot, token, results = [] }: Responses["apply"]) {
+  constructor(space: Space, { dot, token, results = [], exclusive = false }: Responses["apply"]) {
     this.event = dot ? `${dot.replica}:${dot.sequence}` : undefined;
     this.token = token;
     this.results = results;
+    this.exclusive = exclusive;
     this.#space = space;
   }
 

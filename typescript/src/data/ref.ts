@@ -59,7 +59,7 @@ export class Ref<W, V = Value | undefined> {
 
   /** Removes the value and its subtree. Concurrent writes on other nodes remain. */
   delete(): W {
-    return this.target.write({ op: /:[^/]*$/.test(this.path) ? "remove" : "delete", path: this.path });
+    return this.target.write({ op: "remove", path: this.path });
   }
 
   /** Makes an existing value expire after a number of milliseconds, or at a time. */
@@ -77,7 +77,7 @@ export class Ref<W, V = Value | undefined> {
     return ms === null ? undefined : new Date(ms);
   }
 
-  /** Makes the transaction fail with `Conflict` unless the node has this value, or none for `undefined`. */
+  /** Makes the transaction fail with `Conflict` unless the path has this value, or none for `undefined`. */
   expect<T>(this: [W] extends [void] ? Ref<W, V> : never, value: Storable<T> | undefined): void;
   expect(this: [W] extends [void] ? Ref<W, V> : never, value: Value | undefined): void;
   expect(value: Value | undefined): void {
@@ -119,6 +119,11 @@ export class Ref<W, V = Value | undefined> {
   /** The events that produced the current value. */
   async why(): Promise<Responses["why"]["reasons"]> {
     return (await this.space.call("why", { path: this.path })).reasons;
+  }
+
+  /** The concurrent values at or below the path that lost. It needs no history. */
+  async superseded(): Promise<Responses["why"]["superseded"]> {
+    return (await this.space.call("why", { path: this.path })).superseded;
   }
 
   /** The value at an earlier version. */

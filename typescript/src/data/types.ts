@@ -155,7 +155,7 @@ export class BoundedCounter<W> extends Ref<W, Integer> {
     return this.target.write({ op: "add", path: this.path, amount });
   }
 
-  /** Fails with the code `out_of_range` if the node has too few rights. */
+  /** Fails with the code `out_of_range` if too little remains, or with `OutOfReach` if the rest is unreachable. */
   take(amount: Integer): W {
     if (amount < 0) throw invalid("the amount must not be negative", this.path);
     return this.add(amount && -amount);
@@ -166,6 +166,7 @@ export class BoundedCounter<W> extends Ref<W, Integer> {
     return this.target.write({ op: "transfer", path: this.path, amount, to });
   }
 
+  /** Requests rights ahead of need. `take` fetches the missing ones by itself. */
   ask(amount: Integer): W {
     return this.target.write({ op: "ask", path: this.path, amount });
   }
@@ -282,6 +283,13 @@ export class List<W> extends Log<W, Value> {
     return this.target.write({ op: "insert", path: this.path, index, values, from_end: true });
   }
 
+  /** Replaces an element. Of concurrent replacements, one wins. */
+  set<T>(index: number, value: Storable<T>): W;
+  set(index: number, value: Value): W;
+  set(index: number, value: Value): W {
+    return this.target.write({ op: "replace", path: this.path, index, value, from_end: true });
+  }
+
   move(from: number, to: number): W {
     return this.target.write({ op: "move", path: this.path, from, to, from_end: true });
   }
@@ -290,7 +298,7 @@ export class List<W> extends Log<W, Value> {
     return this.target.write({ op: "erase", path: this.path, index, count, from_end: true });
   }
 
-  /** The receipt's `results` contain the element. Two nodes may pop the same one. */
+  /** The receipt's `results` contain the element. Connected nodes never pop the same one. */
   pop(index = -1): W {
     return this.target.write({ op: "pop", path: this.path, index });
   }

@@ -1,11 +1,28 @@
 import type { RunnableConfig } from "@langchain/core/runnables";
 import type { StateSnapshot } from "@langchain/langgraph";
 import { checkedMs, invalid } from "../errors.js";
-import type { Ending } from "./continuation.js";
-import { type Gate, gated } from "./gate.js";
 import { type Graph, graphOf, type GraphOrAgent, saverOf } from "./merge/graph.js";
-import { type AutoMergeOptions, Run } from "./run.js";
+import type { Merged } from "./merge/report.js";
+import { detached } from "./runs/detached.js";
+import type { Settings } from "./runs/head.js";
+import { wrapped } from "./runs/nodes.js";
+import { type CallConfig, Run } from "./runs/run.js";
 import { runKey } from "./threads/run-state.js";
+
+const leaseMsMax = 86_400_000;
+
+export interface AutoMergeOptions {
+  /** Receives each non-empty report. Without it, the `unjoined` entries are logged. */
+  onMerge?: (merged: Merged) => unknown;
+  /** Resume an interrupt at most once in the whole cluster, even during a partition. The default is true. */
+  resumeOnce?: boolean;
+  /** How long an answer waits for its interrupt and for the right to resume it. The default is 5 s. */
+  resumeTimeoutMs?: number;
+  /** The names of the tools and graph nodes that may run again when their step has stalled. */
+  idempotent?: readonly string[];
+  /** A step is stalled if its run has not renewed its lease for this long. The default is 15 s. */
+  leaseMs?: number;
+}
 
 /** All ways to run or update a graph, such as `invoke`, `streamEvents` and `updateState`, call these methods. */
 interface Runnable extends Graph {
@@ -16,22 +33,21 @@ interface Runnable extends Graph {
 
 type GraphClass = new (...parameters: never[]) => Runnable;
 
-const originals = new WeakMap<object, GraphClass>();
+const classes = new WeakMap<object, { Original: GraphClass; settings: Settings }>();
 
 /** Makes the graph call `merge` before each run and each state update, and returns the graph. */
 export function autoMerge<G extends GraphOrAgent>(graph: G, options: AutoMergeOptions = {}): G {
   const target = graphOf(graph);
   saverOf(target);
-  checkedMs(options.resumeTimeoutMs ?? 0, "resumeTimeoutMs");
-  if (options.onMerge && typeof options.onMerge !== "function") throw invalid("expected a function", "onMerge");
-  const Original = originals.get(target.constructor) ?? (target.constructor as GraphClass);
+  const settings = checked(options);
+  const Original = classes.get(target.constructor)?.Original ?? (target.constructor as GraphClass);
 
   /** Returns `undefined` if the graph runs as a subgraph, because the root graph has merged. */
-  function newRun(self: Graph, given: RunnableConfig | undefined): Run | undefined {
+  function newRun(self: Graph, given: CallConfig | undefined): Run | undefined {
     const configurable = { ...self.config?.configurable, ...given?.configurable };
     if ("__pregel_task_id" in configurable) return undefined;
     const metadata = { ...self.config?.metadata, ...given?.metadata };
-    return new Run(self, options, { configurable, metadata, signal: given?.signal });
+    return new Run(self, settings, { ...given, configurable, metadata });
   }
 
   function within(run: Run, config: RunnableConfig | undefined): RunnableConfig {
@@ -43,13 +59,22 @@ export function autoMerge<G extends GraphOrAgent>(graph: G, options: AutoMergeOp
     override async *_streamIterator(input: unknown, config?: RunnableConfig): AsyncGenerator<unknown> {
       const run = newRun(this, config);
       if (!run) return void (yield* super._streamIterator(input, config));
-      for (let isStale = true; isStale;) {
-        await run.begin(input);
-        const { gate } = run.state;
-        const chunks = super._streamIterator.call(gate ? gated(this, gate) : this, run.input, within(run, config));
-        if (!gate) return void (yield* chunks);
-        isStale = yield* guarded(run, gate, chunks, config?.signal);
-      }
+      yield* detached(async (emit) => {
+        try {
+          await run.invoke(input, async () => {
+            // An approved run finishes although its caller has left. LangChain gives the caller its abort error.
+            const signal = run.lease.isApproved ? new AbortController().signal : config?.signal;
+            const view = wrapped(this, run.wrappers);
+            for await (const chunk of super._streamIterator.call(view, run.input, { ...within(run, config), signal })) {
+              emit(chunk);
+            }
+          });
+        } catch (error) {
+          const isUnseen = run.lease.isApproved && config?.signal?.aborted;
+          if (isUnseen) console.warn(`rejoin: an approved run failed after its caller had left: ${String(error)}`);
+          throw error;
+        }
+      });
     }
 
     override async getState(config: RunnableConfig, stateOptions?: unknown): Promise<StateSnapshot> {
@@ -61,23 +86,12 @@ export function autoMerge<G extends GraphOrAgent>(graph: G, options: AutoMergeOp
     override async bulkUpdateState(config: RunnableConfig, supersteps: unknown): Promise<RunnableConfig> {
       const run = newRun(this, config);
       if (!run) return super.bulkUpdateState(config, supersteps);
-      for (;;) {
-        await run.beginUpdate();
-        let updated: RunnableConfig;
-        try {
-          updated = await super.bulkUpdateState(within(run, config), supersteps);
-        } catch (error) {
-          if (await run.end({ error })) continue;
-          throw error;
-        }
-        await run.end("done");
-        return updated;
-      }
+      return run.update(() => super.bulkUpdateState(within(run, config), supersteps));
     }
   }
 
   Object.defineProperty(AutoMerging, "name", { value: Original.name });
-  originals.set(AutoMerging, Original);
+  classes.set(AutoMerging, { Original, settings });
   Object.setPrototypeOf(target, AutoMerging.prototype);
   if (target !== graph) {
     // An agent's `withConfig` compiles a new graph.
@@ -88,35 +102,20 @@ export function autoMerge<G extends GraphOrAgent>(graph: G, options: AutoMergeOp
   return graph;
 }
 
-/** Ends the run however its stream ends, and returns the result of `end`. */
-async function* guarded(
-  run: Run,
-  gate: Gate,
-  chunks: AsyncGenerator<unknown>,
-  signal: AbortSignal | undefined,
-): AsyncGenerator<unknown, boolean> {
-  signal?.throwIfAborted();
-  let ended: Promise<boolean> | undefined;
-  const end = (ending: Ending): Promise<boolean> => (ended ??= run.end(signal?.aborted ? "abandoned" : ending));
-  // After an abort, LangChain may never resume this generator. The caller has its error already.
-  const abandon = (): void => {
-    gate.isClosed = true;
-    const finish = () => end("abandoned");
-    chunks.return(undefined).then(finish, finish).catch(warnOfLock);
-  };
-  signal?.addEventListener("abort", abandon);
-  try {
-    yield* chunks;
-    return await end("done");
-  } catch (error) {
-    if (await end({ error })) return true;
-    throw error;
-  } finally {
-    signal?.removeEventListener("abort", abandon);
-    await end("abandoned");
-  }
+/** Throws unless the graph's runs have leases. */
+export function settingsOf(graph: GraphOrAgent): Settings {
+  const settings = classes.get(graphOf(graph)?.constructor)?.settings;
+  if (!settings?.resumeOnce) throw invalid("expected the result of autoMerge, with resumeOnce", "graph");
+  return settings;
 }
 
-function warnOfLock(error: unknown): void {
-  console.warn(`rejoin: an aborted run could not give back its right to resume: ${String(error)}`);
+function checked(options: AutoMergeOptions): Settings {
+  const { onMerge, resumeOnce = true, resumeTimeoutMs = 5000, idempotent = [], leaseMs = 15_000 } = options;
+  if (onMerge && typeof onMerge !== "function") throw invalid("expected a function", "onMerge");
+  if (!Array.isArray(idempotent) || idempotent.some((name) => typeof name !== "string")) {
+    throw invalid("expected an array of the names of tools and nodes", "idempotent");
+  }
+  checkedMs(resumeTimeoutMs, "resumeTimeoutMs");
+  if (checkedMs(leaseMs, "leaseMs", 1) > leaseMsMax) throw invalid("expected at most a day", "leaseMs");
+  return { onMerge, resumeOnce, resumeTimeoutMs, idempotent: new Set<string>(idempotent), leaseMs };
 }

@@ -6,7 +6,9 @@ import {
   type CheckpointListOptions,
   type CheckpointMetadata,
   type CheckpointTuple,
+  ERROR,
   type PendingWrite,
+  RESUME,
   type SerializerProtocol,
 } from "@langchain/langgraph-checkpoint";
 import { checkedMs, invalid, NotFound } from "../errors.js";
@@ -14,13 +16,28 @@ import { randomId } from "../json.js";
 import { OffloadingSpace, type OffloadOptions } from "../offloading.js";
 import { remove } from "../operations.js";
 import type { Space } from "../space.js";
+import { unmerged } from "./merge/report.js";
+import { mergeWithoutGraph } from "./merge/stand-in.js";
+import { checkPrefix } from "./store/erasing.js";
+import type { RejoinStore } from "./store/store.js";
 import { Cache } from "./threads/cache.js";
 import { Catalog } from "./threads/catalog.js";
 import { Commits } from "./threads/commits.js";
 import { repairedEnds } from "./threads/ends.js";
+import { checkOwner, eraseThread, threadsOf } from "./threads/erasing.js";
 import { Labels } from "./threads/labels.js";
-import { configOf, configurableOf, keyOf, partsOf, Paths, placeOf, rootCheckpoint } from "./threads/layout.js";
+import {
+  configOf,
+  configurableOf,
+  type Entry,
+  keyOf,
+  partsOf,
+  Paths,
+  placeOf,
+  rootCheckpoint,
+} from "./threads/layout.js";
 import { listCheckpoints, threadIds } from "./threads/listing.js";
+import { createRights } from "./threads/paused.js";
 import { prune } from "./threads/pruning.js";
 import { type DeltaHistories, Reader } from "./threads/reader.js";
 import { Right } from "./threads/rights.js";
@@ -42,6 +59,14 @@ export interface SaverOptions extends OffloadOptions {
   indexedMetadata?: string[];
 }
 
+export interface EraseUserOptions {
+  /** The metadata key that names a thread's user. The default is `user_id`. */
+  key?: string;
+  store?: RejoinStore;
+  /** The user's namespaces in the `store`. */
+  namespaces?: string[][];
+}
+
 const replayKey = "__pregel_replay_state"; // in the config of a subgraph whose parent has travelled in time
 
 /**
@@ -52,8 +77,11 @@ export class RejoinSaver extends BaseCheckpointSaver {
   /** For the merge. It is not part of the public interface. */
   readonly writer: Writer;
   readonly #reader: Reader;
-  /** For the calls that span threads. They use the space's own causal tokens, and so need their own cache. */
-  readonly #catalog: Catalog;
+  /**
+   * For the calls that span threads. They use the space's own causal tokens, and so need their own cache. It is not
+   * part of the public interface.
+   */
+  readonly catalog: Catalog;
   // Time travel leaves a branch on purpose; a run that another has overtaken does not. `put` gets the same arguments
   // in both cases, but only the traveller has asked for an old checkpoint by its ID. A run is identified by its signal.
   readonly #travels = new WeakMap<object, Travel>();
@@ -63,20 +91,28 @@ export class RejoinSaver extends BaseCheckpointSaver {
     const codec = new Codec(this.serde, !serde);
     const labels = new Labels(indexedMetadata ?? (serde ? [] : undefined));
     this.#reader = new Reader(new ByThread(space, options), codec, new Cache());
-    this.#catalog = new Catalog(new Reader(new OffloadingSpace(space, options), codec, new Cache()), labels);
+    this.catalog = new Catalog(new Reader(new OffloadingSpace(space, options), codec, new Cache()), labels);
     const commits = new Commits(ttlMs === undefined ? undefined : checkedMs(ttlMs, "ttlMs", 1));
     this.writer = new Writer(this.#reader, commits, randomId().slice(0, 8), labels);
   }
 
-  /** Returns the checkpoint that the config names, or else the newest end of its thread. */
+  /**
+   * Returns the checkpoint that the config names, or else the newest end of its thread. For a run, it first merges the
+   * branches, or throws `UnmergedBranches`.
+   */
   async getTuple(config: RunnableConfig): Promise<CheckpointTuple | undefined> {
     if (configurableOf(config).thread_id === undefined) return undefined;
     const [thread, namespace, id] = placeOf(config);
     const state = namespace ? undefined : attachRun(config, thread);
     const run = id ? undefined : state;
     if (run?.pinned === "") return undefined;
-    const found = run?.found ?? (await this.#reader.find(thread, namespace, id ?? run?.pinned));
+    let found = run?.found ?? (await this.#reader.find(thread, namespace, id ?? run?.pinned));
     if (run) run.found = undefined;
+    if (state && id) state.needsMerge = false;
+    if (found && found.ends.length > 1 && !id && needsMerge(config) && (await this.ends(config)).length > 1) {
+      if (namespace) throw unmerged(thread, "they are in a subgraph");
+      found = await mergeWithoutGraph(this, thread);
+    }
     if (!found) return undefined;
     const { record, ends, known } = found;
     if (state && !state.last) state.note(known, record.id);
@@ -90,16 +126,17 @@ export class RejoinSaver extends BaseCheckpointSaver {
       if (ends.length < 2) known.wasWarnedAbout = false;
       else if (!known.wasWarnedAbout) known.wasWarnedAbout = await this.#warnOfBranches(thread);
     }
-    return this.#reader.tupleOf(configurableOf(config).thread_id, found, known);
+    const entries = runOf(config, thread)?.gate ? found.entries.map(withoutFailedAnswers) : found.entries;
+    return this.#reader.tupleOf(configurableOf(config).thread_id, { record, entries }, known);
   }
 
   /** Lists the newest first, and each checkpoint before its parent whatever the clocks were. */
   list(config: RunnableConfig, options: CheckpointListOptions = {}): AsyncGenerator<CheckpointTuple> {
     const { thread_id } = configurableOf(config);
-    if (thread_id === undefined || thread_id === null) return listCheckpoints(this.#catalog, config, options);
+    if (thread_id === undefined || thread_id === null) return listCheckpoints(this.catalog, config, options);
     const { space, codec, cache } = this.#reader;
     const reader = new Reader(space.scoped(String(thread_id)), codec, cache);
-    return listCheckpoints(new Catalog(reader, this.#catalog.labels), config, options);
+    return listCheckpoints(new Catalog(reader, this.catalog.labels), config, options);
   }
 
   async put(
@@ -126,7 +163,7 @@ export class RejoinSaver extends BaseCheckpointSaver {
         changed: Object.keys(newVersions),
         left,
         abandoned,
-        createsRight: run?.createsRights ?? false,
+        createsRight: !!run, // also without `autoMerge`, so that a run with it can continue
         runMetadata: config.metadata,
         run,
         needsParent: false,
@@ -152,6 +189,31 @@ export class RejoinSaver extends BaseCheckpointSaver {
     this.#reader.cache.under(thread, undefined);
   }
 
+  /** Deletes the thread, and makes all members destroy its history and attachments. */
+  eraseThread(threadId: string): Promise<void> {
+    return eraseThread(this.#reader, String(threadId));
+  }
+
+  /** Erases the threads whose metadata `key` is `userId`, and namespaces of a store. Returns the threads' IDs. */
+  async eraseUser(userId: string | number, options: EraseUserOptions = {}): Promise<string[]> {
+    const { key = "user_id", store, namespaces = [] } = options;
+    checkOwner(key, userId);
+    if (!this.catalog.labels.mayIndex(key)) {
+      throw invalid(
+        `with a custom serializer, threads record ${JSON.stringify(key)} only if it is listed`,
+        "indexedMetadata",
+      );
+    }
+    if (!store !== !namespaces.length) {
+      throw invalid('pass both or neither, as in { store, namespaces: [["users", userId]] }', "namespaces");
+    }
+    namespaces.forEach(checkPrefix);
+    for (const prefix of namespaces) await store!.erase(prefix);
+    const threads = await threadsOf(this.catalog.reader, key, userId);
+    for (const thread of threads) await this.eraseThread(thread);
+    return threads;
+  }
+
   override async getDeltaChannelHistory(options: {
     config: RunnableConfig;
     channels: string[];
@@ -165,6 +227,14 @@ export class RejoinSaver extends BaseCheckpointSaver {
     return (await repairedEnds(this.#reader, thread, namespace)).map((key) => configOf(thread, ...partsOf(key)));
   }
 
+  /**
+   * Creates the right to resume each paused thread that never had one, and returns their IDs. It is safe to repeat on
+   * any node. Requires `may = "operate"`, and throws `Timeout` while a member is unreachable.
+   */
+  async createRights(): Promise<string[]> {
+    return createRights(this.catalog.reader.space, await this.threads());
+  }
+
   /** The IDs of all threads, sorted. */
   threads(): Promise<string[]> {
     return threadIds(this.#reader);
@@ -172,12 +242,12 @@ export class RejoinSaver extends BaseCheckpointSaver {
 
   /** Returns a page of the threads with this metadata, the most recently written first. */
   listThreads(options: ListThreadsOptions = {}): Promise<ThreadPage> {
-    return listThreads(this.#catalog, options);
+    return listThreads(this.catalog, options);
   }
 
   /** Updates the listings after writes by release 0.2.0, or a change of `indexedMetadata`. */
   async reindex(): Promise<void> {
-    await new Catalog(this.#reader, this.#catalog.labels).repair(await this.threads());
+    await new Catalog(this.#reader, this.catalog.labels).repair(await this.threads());
   }
 
   /**
@@ -209,4 +279,22 @@ export class RejoinSaver extends BaseCheckpointSaver {
     console.warn(`rejoin: thread ${JSON.stringify(thread)} ${problem}; join them with autoMerge or merge`);
     return true;
   }
+}
+
+/** Whether a run that `autoMerge` has not prepared is loading the state that it begins with. */
+function needsMerge(config: RunnableConfig): boolean {
+  const [thread, namespace] = placeOf(config);
+  const run = runOf(config, thread);
+  if (run) return run.needsMerge && (!!namespace || !run.last);
+  // An agent with middleware reads the state with its run's config, and passes it on as input.
+  return !namespace && config.metadata?.ls_integration === "langchain_create_agent";
+}
+
+/**
+ * A guarded run gets its answers from its right. If it also loaded those of a failed attempt, LangGraph would give the
+ * same answer to the task's next interrupt.
+ */
+function withoutFailedAnswers(entry: Entry): Entry {
+  if (!entry.writes.some(([, channel]) => channel === ERROR)) return entry;
+  return { ...entry, writes: entry.writes.filter(([, channel]) => channel !== RESUME) };
 }

@@ -2,12 +2,12 @@
 //
 // The list keeps every insertion of every node. Reading it removes what concurrent replacements and tool outputs would
 // repeat. A session that was never written concurrently reads as it is stored.
-import { callAnswered, callMade, type Entry, isCompaction, isPlain, isRejection } from "./entries.js";
+import { callAnswered, callMade, type Entry, isPlain, isRejection } from "./entries.js";
 
 /** Returns the entries to show, in order. */
 export function conversation(entries: Entry[]): Entry[] {
   if (entries.every(isPlain)) return entries;
-  return withOutputsPaired(withCompactionsFirst(withoutCopies(withoutRedundantSummaries(withoutOutdated(entries)))));
+  return withOutputsPaired(withoutCopies(withoutRedundantSummaries(withoutOutdated(entries))));
 }
 
 /** Drops the copies of items that an edit has replaced, and rejections of calls that ran. */
@@ -64,14 +64,6 @@ function withoutCopies(entries: Entry[]): Entry[] {
     else ordered.push(stack.pop()!);
   }
   return ordered;
-}
-
-/** The runner ignores everything before the last compaction item, which would include the other side's turns. */
-function withCompactionsFirst(entries: Entry[]): Entry[] {
-  const compactions = entries.filter(({ tag, item }) => tag.summary && isCompaction(item));
-  const first = entries.indexOf(compactions[0]!);
-  if (new Set(compactions.map(({ tag }) => tag.rewrite)).size < 2) return entries;
-  return entries.filter((entry) => !compactions.includes(entry)).toSpliced(first, 0, ...compactions);
 }
 
 /** Drops an output whose call another node removed, and moves one that it separated from its call. */

@@ -15,7 +15,7 @@ export interface Tag {
   rewrite?: string;
   /** The replacement produced this item, rather than keeping it. */
   summary?: true;
-  /** On the first summary item: the IDs of the items that the replacement dropped. */
+  /** On the first summary item: the IDs of the items that the replacement dropped, or that were never stored. */
   covers?: string[];
   /** On an edited message: the IDs of the removed items, so that no copy of them is shown. */
   drops?: string[];
@@ -67,6 +67,10 @@ export function field(item: unknown, name: string): unknown {
 
 export function isCompaction(item: unknown): boolean {
   return field(item, "type") === "compaction";
+}
+
+export function isUserMessage(item: unknown): boolean {
+  return field(item, "role") === "user";
 }
 
 /** Equal for an item and the form in which the Responses API's compaction returns it. */

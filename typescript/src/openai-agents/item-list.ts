@@ -1,11 +1,14 @@
 // Reads and changes the stored list of a session.
-import { escape } from "../data/paths.js";
+import { escape, namesOf } from "../data/paths.js";
 import type { Condition, Operation } from "../data/ref.js";
-import { Conflict } from "../errors.js";
+import { Conflict, hasCode } from "../errors.js";
 import { inlineLengthMax } from "../offloading.js";
 import type { Space } from "../space.js";
+import { arrangeForRunner } from "./compactions.js";
 import { conversation } from "./conversation.js";
 import { type Entry, entryText, isPlain, parseEntries, type Tag } from "./entries.js";
+
+const root = "openai.js";
 
 /** The entries as they are stored, and the conversation that they represent. */
 export interface Snapshot {
@@ -22,7 +25,7 @@ export class ItemList {
     sessionId: string,
     private readonly ttlMs: number | undefined,
   ) {
-    this.path = `/openai.js/map:${escape(sessionId)}`;
+    this.path = `/${root}/map:${escape(sessionId)}`;
     this.#items = `${this.path}/list:items`;
   }
 
@@ -32,7 +35,12 @@ export class ItemList {
     const found = await this.space.read({ path, as: "size" }, { path, from: limit && -limit });
     const [size = 0, texts = []] = found as [number?, string[]?];
     const stored = parseEntries(texts).map((entry) => ({ ...entry, index: entry.index + size - texts.length }));
-    return texts.length === size || stored.every(isPlain) ? { stored, shown: conversation(stored) } : this.read();
+    if (texts.length < size && !stored.every(isPlain)) return this.read();
+    return { stored, shown: arrangeForRunner(conversation(stored), stored) };
+  }
+
+  async erase(): Promise<void> {
+    await this.space.call("erase", { path: this.path, ...this.space.commitFields() });
   }
 
   /** Without an index, appends. */
@@ -80,4 +88,21 @@ export class ItemList {
       throw error;
     }
   }
+}
+
+/** Returns the IDs with this prefix in the space's current state and in its history. */
+export async function idsEverUsed(space: Space, prefix: string): Promise<string[]> {
+  const ids = new Set(await space.map(root).names({ prefix }));
+  const request = { path: `/${root}`, limit: 1000 };
+  try {
+    let page = await space.call("feed", request);
+    while (page.steps.length) {
+      const writes = page.steps.flatMap((step) => ("writes" in step ? step.writes : []));
+      for (const { path } of writes) ids.add(namesOf(path)[1] ?? "");
+      page = await space.call("feed", { ...request, cursor: page.cursor });
+    }
+  } catch (error) {
+    if (!hasCode(error, "invalid_argument")) throw error; // that one means that the space keeps no history
+  }
+  return [...ids].filter((id) => id.startsWith(prefix)).sort();
 }

@@ -9,13 +9,14 @@ import type { Client } from "../client.js";
 import { escape } from "../data/paths.js";
 import type { Operation } from "../data/ref.js";
 import { same } from "../equality.js";
-import { checkedMs } from "../errors.js";
-import { parse, stringify } from "../json.js";
+import { checkedMs, invalid } from "../errors.js";
+import { parse, randomId, stringify } from "../json.js";
 import { OffloadingSpace, type OffloadOptions } from "../offloading.js";
 import { assign, remove } from "../operations.js";
 import type { Space } from "../space.js";
+import { unseenTurns } from "./compactions.js";
 import { digest, type Entry, field, type Tag } from "./entries.js";
-import { ItemList, type Snapshot } from "./item-list.js";
+import { idsEverUsed, ItemList, type Snapshot } from "./item-list.js";
 import { answersEarlierCall, type Removal, removalOf, tagsForAppend, tagsForRewrite } from "./tagging.js";
 
 export interface SessionOptions extends OffloadOptions {
@@ -36,6 +37,8 @@ export class RejoinSession implements Session {
   readonly #removals: Map<string, Removal>;
   /** For each run, the IDs of the items that its model has seen, and so the most that it can have summarized. */
   readonly #seen = new WeakMap<object, Set<string>>();
+  /** The SDK's compaction wrapper clears the session and then adds the summary, whatever has arrived meanwhile. */
+  #justCleared: Entry[] = [];
 
   constructor(sessionId: string, space: Space, { ttlMs, ...options }: SessionOptions = {}) {
     this.#id = sessionId;
@@ -56,6 +59,7 @@ export class RejoinSession implements Session {
   /** Returns the conversation, or its last `limit` items. */
   async getItems(limit?: number, run?: object): Promise<AgentInputItem[]> {
     if (this.#removals.get(this.#key)?.wasAddedTo) this.#removals.delete(this.#key);
+    this.#justCleared = [];
     if (limit !== undefined && !(limit >= 1)) return [];
     const count = limit === undefined || limit > Number.MAX_SAFE_INTEGER ? undefined : Math.floor(limit);
     const { shown } = await this.#list.read(count);
@@ -69,9 +73,16 @@ export class RejoinSession implements Session {
     if (!items.length) return;
     const removal = this.#removals.get(this.#key);
     this.#removals.delete(this.#key);
+    const unseen = await unseenTurns(this.#justCleared.splice(0), items);
+    if (removal && unseen.length) {
+      // Another compaction may already have replaced all that this one covers, so it gets an ID to cover.
+      const ids = new Set(unseen.map(({ tag }) => tag.id));
+      removal.items = [...removal.items.filter(({ id }) => !ids.has(id)), { key: "", id: randomId() }];
+    }
     const shown = removal || answersEarlierCall(items) ? (await this.#list.read()).shown : [];
     const tags = await (removal ? tagsForRewrite(items, shown, removal, false) : tagsForAppend(items, shown));
-    await this.#list.space.apply(this.#list.insertion(items, tags));
+    const allTags = [...tags, ...unseen.map(({ tag }): Tag => ({ ...tag, shared: true }))];
+    await this.#list.space.apply(this.#list.insertion([...items, ...unseen.map(itemOf)], allTags));
     this.#noteSeen(run, tags);
     if (removal) this.#remember(removal);
   }
@@ -90,9 +101,35 @@ export class RejoinSession implements Session {
 
   /** Items that another node adds concurrently remain. */
   async clearSession(): Promise<void> {
-    const { shown } = await this.#list.read();
-    await this.#list.space.apply([remove(this.#list.path)]);
-    this.#remember(await removalOf(shown, this.#removals.get(this.#key)));
+    for (;;) {
+      const snapshot = await this.#list.read();
+      if (!(await this.#list.commit(snapshot, [remove(this.#list.path)]))) continue;
+      this.#justCleared = snapshot.shown;
+      return this.#remember(await removalOf(snapshot.shown, this.#removals.get(this.#key)));
+    }
+  }
+
+  /**
+   * Makes all members destroy the session, with its history, attachments and search entries. Items that another node
+   * adds concurrently remain.
+   */
+  async eraseSession(): Promise<void> {
+    this.#removals.delete(this.#key);
+    this.#justCleared = [];
+    await this.#list.erase();
+  }
+
+  /**
+   * Erases every session whose ID begins with `prefix`, such as "ada:", and returns the IDs. That includes cleared and
+   * expired sessions that are still in the node's history.
+   */
+  static async eraseUser(space: Space, { prefix }: { prefix: string }): Promise<string[]> {
+    if (typeof prefix !== "string" || !/[^\p{L}\p{N}]$/u.test(prefix)) {
+      throw invalid('must end with a separator, as "user-1:" does, so that it cannot match "user-12"', "prefix");
+    }
+    const ids = await idsEverUsed(new OffloadingSpace(space, {}), prefix);
+    for (const id of ids) await new RejoinSession(id, space).eraseSession();
+    return ids;
   }
 
   /**

@@ -1,6 +1,16 @@
 // Chooses the tags of new entries, so that concurrent replacements can be merged.
 import { randomId } from "../json.js";
-import { callAnswered, callMade, contentKey, digest, type Entry, field, isCompaction, type Tag } from "./entries.js";
+import {
+  callAnswered,
+  callMade,
+  contentKey,
+  digest,
+  type Entry,
+  field,
+  isCompaction,
+  isUserMessage,
+  type Tag,
+} from "./entries.js";
 
 /** Items that were just removed, and that the application may be about to add again. */
 export interface Removal {
@@ -53,10 +63,11 @@ export async function tagsForRewrite(
   let previous = shown.at(-1)?.tag.id ?? "";
   let isInNewTurn = false;
   const hasCompaction = items.some(isCompaction);
+  const replacesAll = shown.every(({ tag }) => tag.rewrite === removal.name);
   for (const [index, item] of items.entries()) {
     const tag: Tag = { id: "", rewrite: removal.name };
     const candidates = former.get(keys[index]!) ?? [];
-    const isUser = field(item, "role") === "user";
+    const isUser = isUserMessage(item);
     // The reply to a new message is new, even if it repeats the words of an old one.
     const mayBeOld = isSummary || isUser || !isInNewTurn || field(item, "callId");
     if (mayBeOld && candidates.length && !taken.has(candidates[0]!)) {
@@ -66,13 +77,16 @@ export async function tagsForRewrite(
       tag.id = await derive(taken, previous, keys[index]); // the same edit on two nodes counts once
       isInNewTurn ||= isUser;
       // The runner puts the new items of a run after a compaction item, and they are no part of the summary.
-      if (isCompaction(item) || (isSummary && !hasCompaction)) summary.push(tag);
+      if (hasCompaction ? isCompaction(item) && replacesAll : isSummary) summary.push(tag);
     }
     taken.add((previous = tag.id));
     tags.push(tag);
   }
   const dropped = removal.items.filter(({ id }) => !taken.has(id));
-  if (dropped.length) await markSummary(summary, dropped, taken);
+  const covers = dropped.map(({ id }) => id);
+  // A compaction during a run also covers that run's input and tool calls, which the runner never stores.
+  if (isCompaction(items[0]) && !items.some(isUserMessage)) covers.push(randomId());
+  if (covers.length) await markSummary(summary, covers, taken);
   await linkOutputs(items, tags, shown, taken);
   if (isInNewTurn && !summary.length && dropped.length) tags.at(-1)!.drops = dropped.map(({ id }) => id);
   removal.items = isInNewTurn || summary.length ? [] : dropped;
@@ -104,8 +118,7 @@ function formerIds(keys: string[], removal: Removal, taken: Set<string>): Map<st
   return former;
 }
 
-async function markSummary(summary: Tag[], dropped: Removal["items"], taken: Set<string>): Promise<void> {
-  const covers = dropped.map(({ id }) => id);
+async function markSummary(summary: Tag[], covers: string[], taken: Set<string>): Promise<void> {
   // Summaries of the same items share IDs, so whatever covers one covers the others.
   const covered = await digest(covers.toSorted());
   for (const [index, tag] of summary.entries()) {

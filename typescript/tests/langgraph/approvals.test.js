@@ -4,13 +4,13 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { Command, interrupt, Send, START, StateGraph } from "@langchain/langgraph";
 import { connect } from "rejoin";
-import { autoMerge, RejoinSaver } from "rejoin/langgraph";
+import { autoMerge, decide, RejoinSaver } from "rejoin/langgraph";
 import { expect, onTestFinished, test } from "vitest";
 import { bundled } from "../support/bundle.js";
 import { startNginx } from "../support/nginx.js";
 import { token, waitUntil } from "../support/node.js";
 import { useRegions } from "../support/regions.js";
-import { Order, Shop, threadOf } from "../support/shop.js";
+import { endLeases, Order, Shop, threadOf } from "../support/shop.js";
 
 const regions = useRegions();
 const thread = threadOf("t");
@@ -33,25 +33,20 @@ async function withPause() {
   return [space, (action) => actions.push(action)];
 }
 
-/** Leaves the thread answered but not started. */
-async function abandon(shop, meanwhile, command) {
-  const stop = new AbortController();
-  meanwhile(() => stop.abort());
-  await expect(shop.graph.invoke(command, { ...thread, signal: stop.signal })).rejects.toThrow();
+/** Leaves the thread answered but not started, with a callback that fails each task before its node starts. */
+async function abandon(shop, command) {
+  const handleChainStart = (chain, input, id, parentId) => parentId && Promise.reject(new Error("not started"));
+  const callbacks = [{ raiseError: true, awaitHandlers: true, handleChainStart }];
+  await expect(shop.graph.invoke(command, { ...thread, callbacks })).rejects.toThrow(/not started|Multiple errors/);
   expect(shop.events).toEqual([]);
-}
-
-/** An aborted run gives its right back in the background. */
-function whenReturned(run) {
-  return waitUntil(() => run().catch((error) => void expect(error.reason).toBe("started")), "the right to return");
 }
 
 test.for([false, true])("a run is aborted at every request and callback (nested: %s)", async (isNested) => {
   let tick = () => {};
-  let hasSpent;
+  let hasAnswered;
   const space = await intercepted(async (send, init) => {
     tick();
-    hasSpent ||= isSpending(init);
+    hasAnswered ||= /"set","path":"[^"]*register:answer"/.test(init.body);
     return send().finally(tick);
   });
   const shop = new Shop(space, { isNested });
@@ -62,20 +57,22 @@ test.for([false, true])("a run is aborted at every request and callback (nested:
     const id = await shop.ask(config);
     const stop = new AbortController();
     let count = 0;
-    [tick, hasSpent] = [() => count++ === moment && stop.abort(), false];
+    [tick, hasAnswered] = [() => count++ === moment && stop.abort(), false];
     await shop.answer(id, "yes", { ...config, callbacks, signal: stop.signal }).catch(() => {});
     tick = () => {};
     if (!stop.signal.aborted) break;
-    if (shop.events.length) {
-      await expect(shop.answer(id, "again", config)).rejects.toMatchObject({ resumed: true });
-      outcomes.add("ran");
-    } else {
-      outcomes.add(hasSpent ? "given back" : "repeated");
-      await whenReturned(() => shop.answer(id, "yes", config));
-    }
-    expect(shop.events).toEqual(["start", "yes"]);
+    if (hasAnswered) await waitUntil(async () => (await shop.graph.getState(config)).values.log.length, "the run");
+    // Otherwise the run may be about to send its answer, and competes with this one.
+    const again = await waitUntil(() =>
+      shop.answer(id, "yes", config).then(
+        () => "repeated",
+        (error) => error.reason !== "running" && error.reason,
+      ),
+    );
+    outcomes.add(again);
+    expect([shop.events, (await shop.graph.getState(config)).values.log]).toEqual([["start", "yes"], ["yes"]]);
   }
-  expect([...outcomes]).toEqual(["repeated", "given back", "ran"]);
+  expect([...outcomes]).toEqual(["repeated", "resumed"]);
 });
 
 test("the process is killed at every request", async () => {
@@ -90,13 +87,14 @@ test("the process is killed at every request", async () => {
     const child = spawn(process.execPath, [program, space.name, id, moment], { env, stdio: ["ignore", "pipe", 2] });
     const [output, [, signal]] = await Promise.all([text(child.stdout), once(child, "exit")]);
     expect(signal).toBe("SIGKILL");
+    await endLeases(space, config);
     if (output) {
       await expect(shop.answer(id, "again", config)).rejects.toMatchObject({ resumed: true });
       outcomes.push("ran");
     } else {
       const result = await shop.graph.invoke(null, config).catch((error) => error);
       outcomes.push(result.reason ?? (result.__interrupt__ ? "unanswered" : "continued"));
-      if (result.reason) await shop.graph.checkpointer.takeOver(config).then(() => shop.graph.invoke(null, config));
+      if (result.reason) await decide(shop.graph, config, { repeat: true });
       if (result.__interrupt__) await shop.answer(id, "yes", config);
     }
     expect([...output.split(" "), ...shop.events].filter((event) => event && event !== "start")).toEqual(["yes"]);
@@ -106,9 +104,9 @@ test("the process is killed at every request", async () => {
 });
 
 test("of several runs that continue an answer, one pays", async () => {
-  const [space, meanwhile] = await withPause();
+  const [space] = await regions.spaces();
   const shops = [space, connect(regions.b.url, { token }).space(space.name)].map((each) => new Shop(each));
-  await abandon(shops[0], meanwhile, new Command({ resume: { [await shops[0].ask()]: "yes" } }));
+  await abandon(shops[0], new Command({ resume: { [await shops[0].ask()]: "yes" } }));
   await regions.settle();
   await waitUntil(async () => {
     await Promise.allSettled([...shops, ...shops].map((shop) => shop.graph.invoke(null, thread)));
@@ -118,20 +116,18 @@ test("of several runs that continue an answer, one pays", async () => {
 });
 
 test("a later answer replaces one that has not started", async () => {
-  const [space, meanwhile] = await withPause();
-  const shop = new Shop(space);
+  const shop = new Shop((await regions.spaces())[0]);
   await shop.ask();
-  await abandon(shop, meanwhile, new Command({ resume: "yes", update: { log: ["first"] } }));
+  await abandon(shop, new Command({ resume: "yes", update: { log: ["first"] } }));
   const command = new Command({ resume: "no", update: { log: ["second"] } });
-  expect((await whenReturned(() => shop.graph.invoke(command, thread))).log).toEqual(["second", "no"]);
+  expect((await shop.graph.invoke(command, thread)).log).toEqual(["second", "no"]);
 });
 
 test("a recorded answer keeps its update and goto", async () => {
-  const [space, meanwhile] = await withPause();
-  const shop = new Shop(space);
+  const shop = new Shop((await regions.spaces())[0]);
   const resume = { [await shop.ask()]: "yes" };
-  await abandon(shop, meanwhile, new Command({ resume, update: { log: ["note"] }, goto: new Send("pay", {}) }));
-  const result = await whenReturned(() => shop.graph.invoke(null, thread));
+  await abandon(shop, new Command({ resume, update: { log: ["note"] }, goto: new Send("pay", {}) }));
+  const result = await shop.graph.invoke(null, thread);
   expect(result).toMatchObject({ log: ["note", "yes"], __interrupt__: [{ value: "pay?" }] });
 });
 
@@ -139,7 +135,7 @@ test("an answer without an ID does not approve the next question", async () => {
   const [space] = await regions.spaces();
   const builder = new StateGraph(Order).addNode("pay", () => ({ log: [interrupt(1), interrupt(2)] }));
   const graph = builder.addEdge(START, "pay").compile({ checkpointer: new RejoinSaver(space) });
-  await autoMerge(graph, { resumeOnce: true }).invoke({ log: [] }, thread);
+  await autoMerge(graph).invoke({ log: [] }, thread);
   await graph.invoke(new Command({ resume: "yes" }), thread);
   expect((await graph.invoke(null, thread)).__interrupt__).toMatchObject([{ value: 2 }]);
 });
@@ -161,13 +157,13 @@ test("a run that is overtaken by a parallel answer begins again", async () => {
     .addNode("pay", (name) => (paid.push(interrupt(name)), { log: [name] }))
     .addConditionalEdges(START, () => ["a", "b"].map((name) => new Send("pay", name)))
     .compile({ checkpointer: new RejoinSaver(space) });
-  const [first, second] = (await autoMerge(graph, { resumeOnce: true }).invoke({ log: [] }, thread)).__interrupt__;
+  const [first, second] = (await autoMerge(graph).invoke({ log: [] }, thread)).__interrupt__;
   meanwhile(() => graph.invoke(new Command({ resume: { [second.id]: 2 } }), thread));
   expect(await graph.invoke(new Command({ resume: { [first.id]: 1 } }), thread)).toEqual({ log: ["a", "b"] });
   expect(paid).toEqual([2, 1]);
 });
 
-test("a step that may have started needs takeOver", async () => {
+test("takeOver repeats a step that may have started", async () => {
   const [space] = await regions.spaces();
   const failures = [new Error("declined")];
   const report = (event) => {

@@ -92,7 +92,7 @@ test("a regenerated answer replaces the old one on all branches", async () => {
 
 test.each([false, true])("a replaced interrupt is not resumed, or reported (approved: %s)", async (isApproved) => {
   const payments = [];
-  const [a, b] = await compileBoth(regions, assistant(payments));
+  const [a, b] = await compileBoth(regions, assistant(payments), { resumeOnce: false });
   await say(a, "0");
   const start = await configOf(a);
   const answer = new Command({ resume: { [(await say(a, "pay 900")).__interrupt__[0].id]: "paid" } });

@@ -67,6 +67,25 @@ test("the metadata of a run outlives updates, merges and pruning, but not the th
   expect(await saver.listThreads()).toEqual({ threads: [] });
 });
 
+test.for([[null], [["work"]], ["x".repeat(2000)]])(
+  "a thread leaves a listing when its value is no longer indexed (%#)",
+  async ([later]) => {
+    const [graph] = await compileBoth(regions, assistant());
+    const saver = graph.checkpointer;
+    const inFolder = async () => ids(await saver.listThreads({ filter: { folder: "work" } }));
+    await say(graph, "one", { metadata: { folder: "work", user: "ada" } });
+    await say(graph, "two", { metadata: { folder: later, user: undefined } });
+    await saver.reindex();
+    expect(await inFolder()).toEqual([]);
+    expect((await saver.listThreads()).threads[0].metadata).toEqual({ user: "ada" });
+    await say(graph, "three", { metadata: { folder: "work" } });
+    await saver.reindex();
+    expect(await inFolder()).toEqual(["ada/1"]);
+    await write(saver, "ada/1", { folder: later });
+    expect(await inFolder()).toEqual([]);
+  },
+);
+
 test.for([{}, { thread_id: "t" }])("a continued thread of release 0.2.0 is listed whole (%j)", async (configurable) => {
   const [space] = await regions.spaces();
   await write(new RejoinSaver(space), "t", { user: "ada" });

@@ -27,6 +27,7 @@ const DeltaState = Annotation.Root({
   topics: new DeltaChannel((all, writes) => all.concat(...writes), { snapshotFrequency: 3 }),
 });
 
+const unguarded = { resumeOnce: false }; // both regions may answer an interrupt
 const resume = (graph, answer, options) => graph.invoke(new Command({ resume: answer }), { ...thread, ...options });
 const idOf = (paused) => paused.__interrupt__[0].id;
 const valuesOf = async (graph) => (await graph.getState(thread)).values;
@@ -66,7 +67,7 @@ describe.each([
 
   test.each(seeds(2))("random partitions lose and double nothing (seed %i)", async (seed) => {
     const draw = generator(seed);
-    const graphs = await compileBoth(regions, assistant([], state));
+    const graphs = await compileBoth(regions, assistant([], state), unguarded);
     const said = [];
     for (let round = 0; round < 4; round++) {
       await regions.partition();
@@ -127,7 +128,7 @@ test("without a merge, the newest branch is visible and a warning is logged once
 });
 
 test("a call that both sides answered keeps the success, and is reported", async () => {
-  const [a, b, reports] = await compileBoth(regions, assistant());
+  const [a, b, reports] = await compileBoth(regions, assistant(), unguarded);
   await say(a, "pay");
   await regions.partition();
   await resume(a, "yes");
@@ -204,7 +205,7 @@ test("a paused subgraph continues after a merge", async () => {
 
 test("a call that both sides answered inside a subgraph is reported", async () => {
   const outer = new StateGraph(State).addNode("inner", assistant().compile()).addEdge(START, "inner");
-  const [a, b] = await compileBoth(regions, outer);
+  const [a, b] = await compileBoth(regions, outer, unguarded);
   await say(a, "pay");
   await regions.partition();
   for (const graph of [a, b]) await resume(graph, "yes");

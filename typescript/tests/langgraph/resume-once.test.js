@@ -1,5 +1,5 @@
 import { Command, interrupt, START, StateGraph } from "@langchain/langgraph";
-import { ResumeRefused } from "rejoin/langgraph";
+import { autoMerge, RejoinSaver, ResumeRefused } from "rejoin/langgraph";
 import { expect, test } from "vitest";
 import { assistant, compileBoth, say, State, thread } from "../support/graphs.js";
 import { useRegions } from "../support/regions.js";
@@ -30,6 +30,26 @@ test("a connected node obtains the right", async () => {
   const [, b, payments] = await paused(60_000);
   await resume(b, "b");
   expect(payments).toEqual(["b"]);
+});
+
+test("a conversation over two nodes moves no ownership", async () => {
+  const spaces = await regions.spaces({ history: "full" });
+  const [a, b] = spaces.map((space) =>
+    autoMerge(assistant().compile({ checkpointer: new RejoinSaver(space) }), {
+      resumeOnce: true,
+      resumeTimeoutMs: 60_000,
+    }),
+  );
+  const authors = async () => {
+    await regions.settle();
+    return (await spaces[0].call("feed", { limit: 1000 })).steps.map((step) => step.author);
+  };
+  await say(a, "pay");
+  await regions.settle();
+  await resume(b, "yes");
+  expect(await authors()).not.toContain("rejoin.owner");
+  for (const space of spaces) await space.apply([{ op: "add", path: "/n" }], { exclusive: "required" });
+  expect(await authors()).toContain("rejoin.owner");
 });
 
 test("of several simultaneous resumes on two nodes, one runs", async () => {

@@ -3,6 +3,7 @@ import { emptyCheckpoint, JsonPlusSerializer } from "@langchain/langgraph-checkp
 import { connect, Timeout } from "rejoin";
 import { RejoinSaver } from "rejoin/langgraph";
 import { expect, test } from "vitest";
+import { Paths } from "../../src/langgraph/threads/layout.js";
 import { assistant, compileBoth, say, State, texts, thread } from "../support/graphs.js";
 import { Node, token, waitUntil } from "../support/node.js";
 import { useRegions } from "../support/regions.js";
@@ -89,6 +90,22 @@ test("a run continues on another node when a response is lost", async () => {
   for (const text of ["1", "2", "3"]) await say(graph, text);
   await regions.settle();
   expect((await graph.getState(thread)).values).toMatchObject({ turns: 3, topics: ["1", "2", "3"] });
+});
+
+test("a run continues when its node fails during a write, and creates no second right", async () => {
+  const [{ name }] = await regions.spaces();
+  let isDown = false;
+  const failing = async (url, init) => {
+    if (!url.startsWith(regions.a.url)) return fetch(url, init);
+    if (!isDown && !init.body?.includes("rejoin.handover")) return fetch(url, init);
+    isDown = true;
+    throw new Error("lost");
+  };
+  const space = connect([regions.a.url, regions.b.url], { token, fetch: failing, retryForMs: 200 }).space(name);
+  const graph = compile(space);
+  await say(graph, "1", { durability: "exit" });
+  expect([isDown, texts((await graph.getState(thread)).values)]).toEqual([true, ["1", "re 1"]]);
+  expect(await space.read(new Paths(thread.configurable.thread_id).resumes)).toEqual([undefined]);
 });
 
 test("a checkpoint that a failover wrote on two nodes does not become a branch", async () => {

@@ -13,5 +13,5 @@ async function deadly(url, init) {
 }
 
 const client = connect(process.env.REJOIN_URL, { token: process.env.REJOIN_TOKEN, fetch: deadly });
-const shop = new Shop(client.space(space), { report: (event) => writeSync(1, `${event} `) });
+const shop = new Shop(client.space(space), { leaseMs: 600_000, report: (event) => writeSync(1, `${event} `) });
 await shop.answer(id, "yes", threadOf(last));

@@ -10,6 +10,15 @@ export function threadOf(name) {
   return { configurable: { thread_id: String(name) } };
 }
 
+/** Lets the leases of a thread end now. */
+export async function endLeases(space, config) {
+  const path = `/langgraph.js/map:${config.configurable.thread_id}/resumes`;
+  const [rights = {}] = await space.read(path);
+  for (const origin of Object.keys(rights).filter((each) => rights[each].lease)) {
+    await space.apply([{ op: "set", path: `${path}/map:${origin}/register:lease`, value: Date.now() - 1 }]);
+  }
+}
+
 export class Shop {
   /** "start" for each time that the node starts, and the answer for each payment. */
   events = [];
@@ -23,7 +32,7 @@ export class Shop {
     };
     const builder = (node) => new StateGraph(Order).addNode("pay", node).addEdge(START, "pay");
     const graph = builder(isNested ? builder(pay).compile() : pay).compile({ checkpointer: new RejoinSaver(space) });
-    this.graph = autoMerge(graph, { resumeOnce: true, resumeTimeoutMs: 60_000, ...options });
+    this.graph = autoMerge(graph, { resumeTimeoutMs: 60_000, ...options });
   }
 
   async ask(config = threadOf("t")) {

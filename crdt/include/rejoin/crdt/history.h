@@ -54,8 +54,10 @@ struct Written {
   // add: what resets had taken of the total when it was written, and up to which write of its own.
   std::int64_t reset_total = 0;
   Sequence reset_at = 0;
+  bool replaces_array = false;  // put, in a list: by the elements that the event inserted there
 
   // add: `total`, or in a sorted set the writer's running score, of which `total` holds the bits.
+  // After as_values(), the total of a float counter.
   Value total_value() const;
 };
 
@@ -67,6 +69,10 @@ std::vector<Written> writes_of(const Event& event);
 std::vector<Written> writes_between(const Event& event, Sequence first, Sequence last);
 // Those at, below and above a place, and those that were destroyed.
 std::vector<Written> writes_near(const Event& event, const Path& place);
+std::vector<Written> writes_near(const Event& event, std::span<const Path> places);
+// The writes of one event as a reader sees them: those to the parts of a float counter become
+// writes to one counter, and those that only record an edit of an array are left out.
+std::vector<Written> as_values(std::vector<Written> writes);
 
 // The places that an event wrote at, in order, each once where several writes follow each other.
 // Without those of writes that were destroyed.

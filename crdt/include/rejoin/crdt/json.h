@@ -15,8 +15,8 @@ namespace rejoin {
 // Maps become objects (keys sorted), lists, logs and sets arrays (sets in Value order; a map or a
 // list in a list is an object or an array in the array), texts a string of their code points,
 // without their marks, registers their value, multi-value registers an array of all siblings in
-// Value order, counters numbers, flags booleans. Of several children under one name the one with
-// the smallest Type number is shown. A tree becomes {"$tree": [{"name": ..., "parent": ...,
+// Value order, counters numbers, flags booleans. A tree
+// becomes {"$tree": [{"name": ..., "parent": ...,
 // "properties": {...}}, ...]}, a node after its parent, siblings in their order, without "parent"
 // at the top and without empty properties. A sorted set becomes {"$sorted_set": [{"member": ...,
 // "score": ...}, ...]}, by rank. Bytes become {"$bytes": "<base64>"}, doubles that JSON
@@ -35,10 +35,8 @@ Result<nlohmann::json> to_json(const Document& document, const Path& path = {});
 // boolean, a set an array of distinct scalars (in any order), a register a scalar, a multi-value
 // register an array of one, a log an array that goes on where it ends, a text a string (marks of
 // code points that stay stay as well). Otherwise a child of another type gives way, and objects are
-// written as maps, arrays as lists (of which elements that stand elsewhere are moved, and only
-// those that differ replaced, an object or array as a whole), scalars as registers; of a tree's
-// nodes those are moved that stand elsewhere. `false` where an enable flag was on leaves nothing
-// under its name.
+// written as maps, arrays as lists (docs/concepts/data-types.md, "Assigning arrays"), scalars as
+// registers; of a tree's nodes those are moved that stand elsewhere.
 //
 // Objects and arrays stay when they are empty, also when everything in them is taken out by others:
 // they exist until they are removed. (In an import that comes near limits::event_effects_max, only
@@ -63,6 +61,11 @@ Status put_json(Transaction& transaction, MapRef map, const std::string& name,
 // is asserted.
 Status insert_json(Transaction& transaction, ListRef list, std::size_t index,
                    const nlohmann::json& elements);
+
+// Replaces one element. A scalar replaces a scalar as by ListRef::set(), and an object or array is
+// written into the present one if that has the same kind and no other "id".
+Status set_json(Transaction& transaction, ListRef list, std::size_t index,
+                const nlohmann::json& json);
 
 // One value, as to_json() writes it.
 nlohmann::json value_to_json(const Value& value);

@@ -14,10 +14,9 @@
 
 namespace rejoin {
 
-// What lives at a path. A child's key carries its type, so a register and a map written
-// concurrently under one name are both kept. The numbers are part of every format: never reuse one.
-// Their order is also the fixed rule by which the JSON view picks one child of several under a
-// name: the smallest number wins.
+// What lives at a path. The numbers are part of every format: never reuse one. If values of several
+// types were written to one name concurrently, the smallest number wins, except that an empty value
+// loses to all others.
 enum class Type : std::uint8_t {
   map = 1,
   list = 2,
@@ -95,6 +94,13 @@ class Path {
  private:
   std::vector<Step> steps_;
 };
+
+// Whether the path ends in an entry of a map.
+bool is_name(const Path& path);
+// If it does, the path with every type for its last step, in order. Otherwise only itself.
+std::vector<Path> with_every_type(const Path& path);
+// The first of those, which is the same for all types of a name.
+Path as_name(const Path& path);
 
 // Whether steps lead to one of these places, below it, or to what is above it. The places are in
 // order, and none is below another. O(log places).

@@ -23,6 +23,7 @@ struct HiddenPlace {
   std::size_t depth = 0;  // number of steps
 
   static HiddenPlace of(const Path& path);
+  static HiddenPlace of_name(const Path& path);  // it covers every type at the last step
   // Whether these steps, or those of a key, lead to the place or below it.
   bool covers(std::span<const Step> steps) const;
   bool covers_key(std::string_view key) const;

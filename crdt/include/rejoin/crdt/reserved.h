@@ -18,10 +18,13 @@ inline constexpr std::string_view undone_register = "rejoin.undone";
 inline constexpr std::string_view expiry_map = "rejoin.expiry";  // expiry.h
 inline constexpr std::string_view calls_map = "rejoin.calls";    // a node's clients' last writes
 inline constexpr std::string_view held_map = "rejoin.held";      // held_writes.h
+inline constexpr std::string_view owner_map = "rejoin.owner";    // the node for exclusive writes
 inline constexpr std::size_t mirror_depth = 2;
 
+// Below these names, cells of different types may share a name.
+inline bool is_system_name(std::string_view name) { return name.starts_with("rejoin."); }
 inline bool is_hidden_name(std::string_view name) {
-  return name == expiry_map || name == calls_map || name == held_map;
+  return name == expiry_map || name == calls_map || name == held_map || name == owner_map;
 }
 inline bool is_hidden(std::span<const Step> steps) {
   return !steps.empty() && is_hidden_name(steps.front().key.contents());

@@ -2,7 +2,7 @@
 
 #include <cmath>
 
-#include "rejoin/crdt/limits.h"
+#include "cells/key_limit.h"
 #include "types/check.h"
 #include "types/sorted_set/rank_index.h"
 #include "types/sorted_set/scores.h"
@@ -18,7 +18,8 @@ Error not_a_score(const Store& store, NodeIndex set) {
 
 // Returns the register for the member's assigned score, if the member may be written.
 Result<NodeIndex> writable_assignment(Store& store, NodeIndex set, const Value& member) {
-  if (Status valid = check_value(member, limits::key_bytes_max, store, set); !valid) {
+  if (Status valid = check_value(member, key_bytes_max_below(Type::sorted_set), store, set);
+      !valid) {
     return valid.error();
   }
   const NodeIndex cell = store.tree.find_or_create_child(set, Type::counter, member);

@@ -204,7 +204,8 @@ std::size_t TreeView::size() const {
 MapView TreeView::properties(std::string_view name) const {
   const NodeIndex tree = index();
   if (tree == no_node) return {};
-  return {store_, store_->tree.ref(store_->tree.find_child(tree, Type::map, Value(name)))};
+  return {store_, store_->tree.ref(store_->tree.find_child(tree, Type::map, Value(name))),
+          inherit(Type::map)};
 }
 
 // ---- Writing ----
@@ -215,7 +216,8 @@ MapRef TreeRef::properties(std::string_view name) {
   const NodeIndex tree = ViewAccess::held_node(*this);
   REJOIN_REQUIRE(tree != no_node, stale_reference);
   return {store_,
-          store_->tree.ref(store_->tree.find_or_create_child(tree, Type::map, Value(name)))};
+          store_->tree.ref(store_->tree.find_or_create_child(tree, Type::map, Value(name))),
+          inherit(Type::map)};
 }
 
 Status TreeRef::create(std::string_view name, std::string_view parent,

@@ -22,7 +22,7 @@ namespace rejoin::node {
 struct SpaceConfig {
   std::string name = {};
   bool durable = true;
-  std::vector<AnswerRule> answers = {};  // requests for rights that this node answers by itself
+  std::vector<AnswerRule> answers = {};  // the rights that this node keeps for itself
   // Which events are kept, for looking back (docs/concepts/history.md); nothing: as it was.
   std::optional<HistoryPolicy> history = std::nullopt;
 
@@ -79,12 +79,21 @@ struct RedisConfig {
   std::string key_file = {};
   std::int64_t connections_max = 10000;
   std::chrono::milliseconds client_timeout{10000};  // for each 16 KiB of a request or reply
-  std::chrono::milliseconds script_timeout{1000};   // for a script, or all scripts of a MULTI
+  std::chrono::milliseconds script_timeout{1000};   // then other clients get BUSY
   std::uint64_t script_memory_max = 64'000'000;     // in bytes; at most 1/16 of `memory_max`
   bool plaintext = false;                           // permits listening beyond loopback without TLS
   bool durable = true;  // false: the listener creates its databases in memory only
 
   friend bool operator==(const RedisConfig&, const RedisConfig&) = default;
+};
+
+// Exclusive writes. The lists have patterns of spaces, and all others are Exclusivity::preferred.
+struct ExclusiveConfig {
+  std::chrono::milliseconds wait = defaults::exclusive_wait;  // for ownership or escrow rights
+  std::vector<std::string> required = {};
+  std::vector<std::string> local = {};  // unless `required` matches too
+
+  friend bool operator==(const ExclusiveConfig&, const ExclusiveConfig&) = default;
 };
 
 // Each includes those before it.
@@ -208,6 +217,7 @@ struct NodeOptions {
   WssConfig wss = {};
   // Links use no key at all, so whoever can reach `listen` can read and write every space.
   bool plaintext_links = false;
+  ExclusiveConfig exclusive = {};
 
   // `admin_socket`, or where it is by default.
   std::string admin_socket_path() const;

@@ -27,6 +27,8 @@ class Receipt {
   // Whether Space::transact_once() found an earlier commit with the same key. dot() and the waits
   // then refer to that commit.
   bool is_repeated() const { return is_repeated_; }
+  // Whether Space::transact_exclusive() ran on the space's owner, and not under local rules.
+  bool is_exclusive() const { return is_exclusive_; }
 
   // These block until the commit is on this node's disk, on the disks of `count` peers, or on that
   // of `peer`. If nothing was written, they wait for everything that the transaction could read.
@@ -52,6 +54,7 @@ class Receipt {
   CausalToken token_;
   RuntimePointer runtime_;
   bool is_repeated_ = false;
+  bool is_exclusive_ = false;
 };
 
 // A receipt, with the value that the transaction's callback returned.

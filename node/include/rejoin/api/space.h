@@ -16,6 +16,7 @@
 #include "rejoin/api/callback_traits.h"
 #include "rejoin/api/receipt.h"
 #include "rejoin/api/snapshot.h"
+#include "rejoin/api/space_options.h"
 #include "rejoin/api/space_status.h"
 #include "rejoin/api/subscription.h"
 #include "rejoin/api/transaction.h"
@@ -55,6 +56,11 @@ struct IdempotencyKey {
   // Such a client increases it with each write. Only its latest write can be retried.
   std::int64_t number = 0;
 };
+
+// Space::rights_fetch(). Each call asks for rights if that is due, and returns nothing while they
+// are on their way. Call it after each change of the space, and at least at this interval.
+using RightsFetch = std::function<std::optional<Status>()>;
+inline constexpr std::chrono::milliseconds rights_fetch_interval{50};
 
 // A handle to one space of a node. It is cheap to copy, and all calls are thread-safe.
 //
@@ -118,6 +124,29 @@ class Space {
   // remove the rest. All ancestors must be maps.
   Result<Receipt> remove_in_steps(const Path& path, const CommitOptions& options,
                                   std::chrono::milliseconds timeout);
+
+  // ---- Exclusive writes (docs/concepts/consistency.md) ----
+
+  // Commits as transact() does, once this node owns the space. `write` therefore sees all earlier
+  // exclusive writes of all nodes. If the owner is unreachable, `rule` decides; by default, that of
+  // the space.
+  Result<Receipt> transact_exclusive(const std::function<Status(Transaction&)>& write,
+                                     const CommitOptions& options = {},
+                                     std::optional<Exclusivity> rule = {});
+  Exclusivity exclusivity() const;  // of this space, by NodeOptions::exclusive
+  // Takes the space from an owner that is gone for good. Its exclusive writes that have not arrived
+  // here can then be made a second time. `invalid_argument` if the owner is running.
+  Status reclaim_ownership();
+
+  // The building blocks for an event loop. The first is transact_buffered(), and tells `write`
+  // whether it is exclusive. If not, request the ownership and try again.
+  Result<Receipt> transact_as_owner(
+      const CommitOptions& options,
+      const std::function<Status(Transaction&, bool is_owner)>& write);
+  // Calls `done` once, as async_wait() does: with `busy` if the owner is unreachable. Otherwise the
+  // ownership stays here until the subscription is cancelled, which also flushes.
+  Subscription request_ownership(std::function<void(Status)> done);
+  void count_nonexclusive(std::size_t writes);  // for the metric of those that ran anyway
 
   // ---- Reading ----
 
@@ -210,15 +239,22 @@ class Space {
 
   // ---- Escrow rights of bounded counters (rejoin/crdt/types/bounded_counter.h) ----
 
-  // Makes this node answer peers' requests for its rights of `counter`, until it stops. It
-  // transfers the requested amount, or what it has beyond `keep`. A request stays open while there
-  // is nothing to spare. Call it again to change `keep`. After a restart, answers wait until all
-  // members have confirmed this node's rights.
+  // A node answers members' requests for its rights by itself. After this call, and until it stops,
+  // it also answers devices, and transfers only what it has beyond `keep`. A request stays open
+  // while there is nothing to spare. After a restart, answers wait until all members have confirmed
+  // this node's rights.
   //
   // Returns `wrong_type` unless the path names a bounded counter below maps, and
   // `invalid_argument` if `keep` is negative.
   Status answer_requests(const Path& counter, std::int64_t keep = 0);
-  void stop_answering(const Path& counter);
+  void stop_answering(const Path& counter);  // keeps all
+  // Blocks until this node holds `amount` rights, as before a grant from a budget's pool. Fails
+  // with `out_of_range` at once if the counter has less. That error is retryable if the rights are
+  // only out of reach, or have not arrived in time.
+  Status fetch_rights(const Path& counter, std::int64_t amount, std::chrono::milliseconds timeout);
+  // The same for an event loop.
+  RightsFetch rights_fetch(const Path& counter, std::int64_t amount,
+                           std::chrono::milliseconds timeout);
   // Decrements `counter` by `amount`. If this node lacks the rights, it asks the replica that holds
   // the most, then the others in turn, and blocks until they arrive. Rights that arrive late or in
   // excess stay here. Threads that wait for one counter share a request.

@@ -28,7 +28,15 @@ inline constexpr std::chrono::hours clock_doubt{24};
 inline constexpr std::chrono::seconds dormant_after{60};
 inline constexpr std::size_t awake_spaces_max = 2048;
 inline constexpr std::size_t compact_after_removals = 50'000;
+inline constexpr std::chrono::seconds exclusive_wait{3};
 }  // namespace defaults
+
+// What an exclusive write does if another node owns the space (docs/concepts/consistency.md).
+enum class Exclusivity : std::uint8_t {
+  preferred,  // obtains the ownership; if the owner is unreachable, it runs under local rules
+  required,   // the same, but then it fails with `busy`
+  local,      // runs at once, and sees only this node's state
+};
 
 // How a node stores a space.
 struct SpaceOptions {
@@ -38,7 +46,7 @@ struct SpaceOptions {
   std::optional<HistoryPolicy> history = std::nullopt;
 };
 
-// A bounded counter for which a node answers requests for escrow rights.
+// How a node answers requests for the escrow rights of a bounded counter, including from devices.
 struct AnswerRule {
   Path counter = {};
   std::int64_t keep = 0;  // rights that it does not give away

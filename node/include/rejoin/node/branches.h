@@ -57,6 +57,7 @@ struct Conflict {
     sum,
     sequence,
     tree,
+    type,  // values of different types under one name
   };
   enum class Outcome : std::uint8_t {
     won,
@@ -68,6 +69,7 @@ struct Conflict {
     const SeenEvent* by = nullptr;
     Written write;  // the event's last one there, or a removal above
     Outcome outcome = Outcome::merged;
+    std::vector<Value> array = {};  // the elements, if the write replaced an array of scalars
   };
 
   Path path;

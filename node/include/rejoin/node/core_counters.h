@@ -38,9 +38,13 @@ struct CoreCounters {
   std::uint64_t leaves_given_up = 0;
   std::uint64_t rebases = 0;
   std::uint64_t writes_held = 0;
+  std::uint64_t conflicts = 0;         // merges that left a superseded value under a name
   std::uint64_t spaces_suspended = 0;  // that became dormant
   std::uint64_t spaces_woken = 0;
   std::uint64_t repairs = 0;
+  std::uint64_t ownership_transfers = 0;
+  std::uint64_t owners_met = 0;
+  std::uint64_t nonexclusive_writes = 0;
 };
 
 }  // namespace rejoin::node

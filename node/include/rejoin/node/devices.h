@@ -38,6 +38,8 @@ struct Permissions {
   std::vector<std::string> vote = {};
   std::string site = {};  // empty: it has none
   std::uint64_t space_bytes_max = 0;
+  // The part of `write` that is specific to the device alone. It always owns these spaces.
+  std::vector<std::string> sole = {};
 
   bool may_read(std::string_view space) const;
   bool may_write(std::string_view space) const;

@@ -115,11 +115,13 @@ void Catalog::remove(OpenSpace& space) {
   const Replica& replica = space.replica;
   for (const Peer& peer : PeerTable::Audience(peers_, replica.devices)) peers_.wake(peer);
   note_removed(replica.name);
+  parted.note_closed(replica);
   std::erase_if(residents, [&](const Resident& one) { return one.space == replica.id; });
   erase(space);
 }
 
 Document Catalog::suspend(OpenSpace& space) {
+  parted.note_closed(space.replica);
   Document document = std::move(space.replica.document());
   for (const Peer& peer : peers_.all()) peers_.edit(peer).sync.offered.erase(space.replica.name);
   erase(space);
@@ -173,6 +175,17 @@ void Catalog::share(const Peer& device, OpenSpace& space) {
   if (!device.policy.may_read(replica.name) || std::ranges::count(shared, replica.id) > 0) return;
   shared.push_back(replica.id);
   replica.devices.push_back(device.slot);
+}
+
+void Catalog::note_parting(const Peer& device) {
+  if (!device.device.is_attached) return;
+  parted.forget(device.name);
+  for (const OpenSpace* space : spaces_of(device)) {
+    const Progress* progress = space->replica.find(device);
+    if (progress != nullptr && progress->is_known() && space->replica.is_shared_with(device)) {
+      parted.add(device.name, space->replica, progress->applied());
+    }
+  }
 }
 
 void Catalog::detach(const Peer& device) {

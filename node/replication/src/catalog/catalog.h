@@ -16,6 +16,7 @@
 #include "catalog/byte_ledger.h"
 #include "catalog/dormant_index.h"
 #include "catalog/loan.h"
+#include "catalog/parted_devices.h"
 #include "peers/peer_table.h"
 #include "replica/replica.h"
 
@@ -107,6 +108,8 @@ class Catalog : Part {
   // From the confirmation of its process until it leaves, an untrusted peer is in Replica::devices.
   void attach(const Peer& device);
   void detach(const Peer& device);
+  void note_parting(const Peer& device);  // while its progress is still known
+  PartedDevices parted;
 
   // ---- The summary: the sum of a hash of each space's name, digest and state ----
   // Returns false if it was stale already.

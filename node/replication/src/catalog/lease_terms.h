@@ -18,6 +18,7 @@ struct Lease::Terms {
   // These change whenever something does that the terms depend on.
   struct Versions {
     std::uint64_t keys = 0;
+    std::uint64_t ownership = 0;
     bool is_log_full = false;
 
     friend bool operator==(const Versions&, const Versions&) = default;

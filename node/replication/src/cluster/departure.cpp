@@ -50,12 +50,21 @@ StopProgress Departure::hand_over() {
   const bool is_announced = leaves && uses_.membership.announce_stop();
   if (!clocks_) {
     begun_ = now();
+    uses_.seats.begin_stop();
     clocks_.emplace();
     for (const auto& open : uses_.catalog.all()) {
       clocks_->emplace(open->replica.name, open->replica.document().clock());
     }
   }
   const OpenSpace* members = uses_.catalog.member_list();
+  const auto stores = [&](const Peer& peer, const Replica& space) {
+    const auto clock = clocks_->find(space.name);
+    const Progress* known = space.find(peer);
+    // A space that has woken since may have had anything.
+    const Clock& needed = clock != clocks_->end() ? clock->second : space.document().clock();
+    return needed.empty() || (known != nullptr && known->durable().includes(needed));
+  };
+  const std::set<std::string> successors = uses_.seats.hand_over(stores);
   StopProgress progress;
   std::set<std::string> awaited;
   for (const auto& open : uses_.catalog.all()) {
@@ -97,6 +106,7 @@ StopProgress Departure::hand_over() {
       std::ranges::none_of(uses_.peers.all(), stays)) {
     uses_.search.seek_staying();
   }
+  awaited.insert(successors.begin(), successors.end());
   progress.peers.assign(awaited.begin(), awaited.end());
   return progress;
 }

@@ -14,6 +14,7 @@
 
 #include "cluster/membership.h"
 #include "cluster/neighbour_search.h"
+#include "cluster/seats.h"
 
 namespace rejoin::node {
 
@@ -27,6 +28,7 @@ class Departure : Part {
     Membership& membership;
     const PeerTable& peers;
     NeighbourSearch& search;
+    Seats& seats;
   };
   Departure(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 

@@ -126,8 +126,7 @@ DeviceSync::DeviceSync(const Catalog& catalog, const Peer& device)
     const Replica& replica = catalog.find(id)->replica;
     if (!replica.is_shared_with(device)) continue;
     const Progress* progress = replica.find(device);
-    for (const auto& [writer, last] : replica.clock())
-      lag += last - std::min(last, progress ? progress->applied().get(writer) : 0);
+    lag += progress ? writes_beyond(replica, progress->applied()) : writes_beyond(replica, {});
     is_reported = is_reported && progress != nullptr && progress->is_known();
     if (device.policy.may_write(replica.name))
       reported_at = std::min(reported_at, progress ? progress->reports.heard_at : Micros{-1});
@@ -162,6 +161,10 @@ std::vector<DeviceStatus> device_statuses(const Part& node, const NodeView& view
     const Peer* peer = view.peers.find(name);
     if (peer != nullptr && status.reason.empty() && !record.is_revoked)
       status.reason = identities.trouble_with(*peer, at);
+    if (status.state == DeviceStatus::State::offline && status.hub == node.options().name) {
+      const bool is_attached = peer != nullptr && peer->device.is_attached;
+      status.lag = is_attached ? DeviceSync(catalog, *peer).lag : catalog.parted.lag_of(name);
+    }
   }
   for (const auto& [space, counts] : view.devices.held) {
     for (const auto& [name, count] : counts) {

@@ -8,6 +8,7 @@
 #include "common/permissions.h"
 #include "members/member_space.h"
 #include "replica/machine.h"
+#include "replica/ownership.h"
 
 namespace rejoin::node {
 
@@ -88,6 +89,15 @@ void Membership::read() {
   read_removals();
   const MemberList::Entries former = std::move(members.entries);
   read_entries(space->replica.document().root());
+  std::erase_if(members.left_at,
+                [&](const auto& left) { return now() - left.second > options().peer_timeout; });
+  for (const std::string& name : std::views::keys(former)) {
+    if (!members.entries.contains(name)) members.left_at[node_key(name)] = now();
+  }
+  for (const std::string& name : std::views::keys(members.entries))
+    members.left_at.erase(node_key(name));
+  members.successors.read(space->replica.document().root());
+  if (!members.successors.seats.empty()) members.return_seats_at = now();
   enter_self();
   std::erase_if(unentered_, [&](const auto& name) {
     return members.entries.contains(name) || members.removed.contains(name) || enter(name, "");
@@ -108,6 +118,10 @@ void Membership::read() {
     if (!former.contains(peer.name) || members.entries.contains(peer.name) || is_device()) continue;
     uses_.peers.edit(peer).belongs = false;
     if (members.has_overlay() && peer.is(Standing::neighbour)) uses_.neighbours.part(peer, true);
+  }
+  for (const auto& open : uses_.catalog.all()) {
+    if (!open->replica.ownership.record.requests.empty())
+      uses_.driver.run(*open, ownership::review);
   }
 }
 
@@ -279,6 +293,7 @@ bool Membership::is_name_contested(std::string_view entry) {
 
 void Membership::on_peer_up(const Peer& peer) {
   MemberList& members = uses_.members;
+  if (!members.successors.seats.empty()) members.return_seats_at = now();
   if (members.has_overlay() || members.entries.contains(peer.name) || !uses_.catalog.member_list())
     return;
   unentered_.insert(peer.name);

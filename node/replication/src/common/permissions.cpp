@@ -129,6 +129,8 @@ std::optional<Permissions> permissions_of(std::span<const DeviceRule> rules,
     for (const std::string& pattern : rule.write) {
       permissions.write.push_back(fill_placeholders(pattern, name, site));
       if (permissions.write.back() != pattern) permissions.vote.push_back(permissions.write.back());
+      if (pattern.find(name_placeholder) != std::string::npos)
+        permissions.sole.push_back(permissions.write.back());
     }
     return permissions;
   }
@@ -197,6 +199,15 @@ std::vector<std::string> writable_patterns(const DeviceRule& rule) {
   return patterns;
 }
 
+bool may_have_sole_writer(std::span<const DeviceRule> rules, std::string_view space) {
+  const auto is_sole = [&](const std::string& pattern) {
+    return pattern.find(name_placeholder) != std::string::npos &&
+           matches(fill_placeholders(pattern, "*", "*"), space);
+  };
+  return std::ranges::any_of(
+      rules, [&](const DeviceRule& rule) { return std::ranges::any_of(rule.write, is_sole); });
+}
+
 std::uint64_t hash_of(std::span<const DeviceRule> rules) {
   std::string bytes;
   Writer out(bytes);
@@ -261,10 +272,11 @@ std::string Grant::encoded() const {
   write_hubs(out, hub_list.hubs);
   out.varint(hub_list.other_keys.size());
   for (const std::uint64_t hash : hub_list.other_keys) out.fixed64(hash);
+  if (!permissions.sole.empty()) write_patterns(out, permissions.sole);
   return bytes;
 }
 
-// Ignores trailing bytes: a grant that release 0.3.0 has stored has one.
+// A grant that release 0.3.0 has stored ends with one byte instead of the `sole` patterns.
 std::optional<Grant> Grant::decode(std::string_view bytes) {
   Reader in(bytes);
   Grant grant;
@@ -290,6 +302,7 @@ std::optional<Grant> Grant::decode(std::string_view bytes) {
       list.other_keys.insert(in.fixed64());
     }
     if (list.hubs.empty()) list = {};
+    if (in.remaining() > 1) grant.permissions.sole = read_patterns(in);
   }
   return in.ok() ? std::optional(std::move(grant)) : std::nullopt;
 }

@@ -23,6 +23,7 @@ bool may_overlap(std::span<const DeviceRule> rules);
 // Devices of one site may share spaces.
 Status check_separate(std::span<const DeviceRule> rules, const std::string& name,
                       const std::string& other);
+bool may_have_sole_writer(std::span<const DeviceRule> rules, std::string_view space);
 
 // These are sent to other nodes, which compare them with their own.
 std::uint64_t hash_of(std::span<const DeviceRule> rules);

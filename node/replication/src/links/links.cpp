@@ -123,6 +123,7 @@ void Links::close(const Peer& peer) {
   Peer& link = uses_.peers.edit(peer);
   link.next_round = never;
   if (!peer.policy.primary) return release_twin(peer);
+  if (!peer.policy.trusted) uses_.catalog.note_parting(peer);
   link.alive = link.configured = false;
   end_epoch(peer);
   link.incarnation = link.challenge = 0;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <boost/container/flat_map.hpp>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -12,6 +13,7 @@
 #include "common/context.h"
 #include "members/liveness.h"
 #include "members/member_entry.h"
+#include "members/successors.h"
 
 namespace rejoin::node {
 
@@ -65,6 +67,10 @@ class MemberList : Part {
   Micros device_patience;   // how long the hubs wait for their devices; 0 without a hub
   bool is_leaving = false;  // this node has removed its own entry
   bool is_stopping = false;
+  std::map<NodeKey, Micros> left_at;  // of the members that have gone within `peer_timeout`
+  Successors successors;
+  bool is_handing_over = false;  // cluster/seats.h
+  Micros return_seats_at = never;
   bool is_stale = true;  // the space, or what this node's entry should be, has changed
   Micros review_at;
 

@@ -37,12 +37,12 @@ Status check_writable(const Step& step) {
 
 // A crash may undo an event that peers have. They then return it, as to a disk that has lost
 // writes, and the next process writes under another id. But if it spent escrow rights, these could
-// be spent again before it returns.
+// be spent again before it returns. The same holds for ownership.
 bool must_be_held(const Step& step) {
   const CoreOptions& options = step.options();
   const bool may_leave = options.sends_before_durable && options.confirm_replica_ids &&
                          !step.is_system() && !may_hold_rights(step.document) &&
-                         step.replica.log.held.empty();
+                         !step.replica.ownership.record.exists() && step.replica.log.held.empty();
   return step.replica.durable && !may_leave;
 }
 

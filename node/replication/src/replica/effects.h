@@ -49,7 +49,8 @@ namespace cluster_effect {
 struct MembersChanged {};
 struct DevicesChanged {};
 struct ReviewWriter {};  // the replica may be able to inherit its escrow rights
-struct LineageLost {     // another process uses a copy of the store; this replica has a new id
+struct ReviewOwner {};
+struct LineageLost {  // another process uses a copy of the store; this replica has a new id
   std::string reason;
 };
 struct ClaimsConfirmed {  // the peer has no claim that this member list lacks
@@ -79,7 +80,7 @@ struct BalancesRead {
 };
 using Any = std::variant<MembersChanged, DevicesChanged, ReviewWriter, LineageLost, ClaimsConfirmed,
                          SpaceAbsent, RoundStalled, ShutOut, StoreSyncTime, HeldCounted,
-                         HoldLocally, BalancesRead>;
+                         HoldLocally, BalancesRead, ReviewOwner>;
 }  // namespace cluster_effect
 
 struct Effects {

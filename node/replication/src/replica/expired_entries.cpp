@@ -56,8 +56,11 @@ void vote_and_remove(Step& step) {
   const Micros pause =
       step.options().exchange_interval * (1 + std::ssize(members.others) / voters_per_interval) +
       pause_per_waiting_entry * static_cast<std::int64_t>(outcome.waiting);
-  state.is_sweeping = committed && outcome.has_more;
-  state.collect_from = step.now() + (state.is_sweeping ? pause_between_batches : pause);
+  // A space that became dormant would begin its sweep again, so a failed read does not end it.
+  if (committed || committed.error().code != ErrorCode::io) {
+    state.is_sweeping = committed && outcome.has_more;
+  }
+  state.collect_from = step.now() + (committed && outcome.has_more ? pause_between_batches : pause);
   // A fleet has thousands of spaces that may wait for days.
   const Micros patience =
       step.is_device() ? step.own_grant().patience : step.node.members.device_patience;

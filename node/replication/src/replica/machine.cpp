@@ -15,6 +15,8 @@
 #include "replica/expiry.h"
 #include "replica/held_count.h"
 #include "replica/merge.h"
+#include "replica/merge_notes.h"
+#include "replica/ownership.h"
 #include "replica/peer_reports.h"
 #include "replica/push.h"
 #include "replica/reconciliation.h"
@@ -60,6 +62,7 @@ void on_load(Step& step, StoredSpace& stored) {
     if (peer.incarnation != 0) on_new_process(replica, peer);
   }
   writer::on_load(step);
+  ownership::on_load(step);
   step.note_state();
   if (step.node.peers.all().empty()) schedule::retirement(step);
 }
@@ -114,6 +117,7 @@ void on_peer_up(Step& step, const Peer& peer) {
   if (!peer.alive) return;  // the input was deferred
   reports::on_peer_up(step, peer);
   currency::on_peer_up(step, peer);
+  ownership::on_peer_up(step);
   if (peer.policy.trusted) rounds::on_contact(step, peer);
   if (OutgoingTransfer* transfer = step.progress(peer).transfer.outgoing.get()) {
     transfer->chunks.resume();
@@ -148,16 +152,19 @@ void tick(Step& step) {
   }
   if (replica.copy.incoming || !replica.copy.repair_from.empty())
     next = std::min(next, copies::tick(step));
+  if (replica.ownership.review_at <= step.now()) ownership::review(step);
   if (replica.expiry.collect_at <= step.now()) expired_entries::visit(step);
   rounds::tick(step);
   held_count::tick(step);
   debts::tick(step);
+  merge_notes::tick(step);
   next = std::min(next, collection::tick(step));
   for (const Peer& peer : step.audience()) {
     if (!step.node.peers.is_vacant(peer)) next = std::min(next, tick_peer(step, peer));
   }
-  replica.deadline = std::min({next, replica.round.due, replica.expiry.collect_at,
-                               replica.count_held_at, replica.review_debts_at});
+  replica.deadline =
+      std::min({next, replica.round.due, replica.expiry.collect_at, replica.count_held_at,
+                replica.review_debts_at, replica.hold_orphans_at, replica.ownership.review_at});
   REJOIN_ASSERT(replica.deadline > step.now());
 }
 
@@ -175,6 +182,8 @@ void finish(Step& step) {
   expiry::on_change(step);
   held_count::on_change(step);
   debts::on_change(step);
+  merge_notes::on_change(step);
+  ownership::on_change(step);
   if (replica.kind == Replica::Kind::members)
     effects.cluster.emplace_back(cluster_effect::MembersChanged{});
   if (replica.kind == Replica::Kind::devices)

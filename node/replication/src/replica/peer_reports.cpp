@@ -9,6 +9,7 @@
 #include "replica/collection.h"
 #include "replica/copies.h"
 #include "replica/currency.h"
+#include "replica/ownership.h"
 #include "replica/push.h"
 #include "replica/repair.h"
 #include "replica/reports.h"
@@ -155,6 +156,7 @@ void learn_clocks(Step& step, const Peer& peer, const transport::ClockReport& me
   step.effects.has_progressed = true;
   if (!message.want_reply && !message.gap) note_answer(step, peer, report.applied);
   if (report.lacks_retired) return;
+  ownership::on_report(step, peer, &report.applied);
   if (report.applied == step.document.clock())
     check_state(step, peer, message.state, report.durable);
   if (report.durable) collection::note_stored(step, peer, *report.durable);
@@ -252,6 +254,10 @@ void restore_agreement(Step& step, const Peer& peer) {
 }
 
 void on_absence(Step& step, const Peer& peer) {
+  ownership::on_report(step, peer, nullptr);
+  // It has dropped the events that it was sent, and may open the space before they count as lost.
+  step.progress(peer).delivery = {};
+  step.progress(peer).sample = {};
   if (step.replica.is_absent_at(peer)) return;
   step.advance(peer, Input::absence);
   if (!peer.policy.trusted) return;

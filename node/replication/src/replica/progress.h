@@ -139,6 +139,12 @@ class Progress {
     bool digest_differed = false;
   } reports;
 
+  // ---- ownership.h: claims of this node ----
+  struct Claim {
+    Dot reported;   // the peer has reported its clock with it
+    Dot confirmed;  // and this replica has had everything in that clock
+  } claim;
+
   // ---- transfers.h, reconciliation.h, copies.h ----
   struct Transfer {
     std::unique_ptr<OutgoingTransfer> outgoing;

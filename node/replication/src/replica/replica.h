@@ -26,6 +26,7 @@
 #include "peers/peer.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/expiry.h"
+#include "replica/owner_record.h"
 #include "replica/progress.h"
 #include "replica/recent_events.h"
 #include "replica/stable_clock.h"
@@ -137,6 +138,19 @@ class Replica {
     bool in_doubt = false;       // and a confirmation that is needed for them is missing
     std::set<std::string> confirmed_by;
   } writer;
+
+  // ---- ownership.h ----
+  struct Ownership {
+    OwnerRecord record;
+    bool is_unread = false;                // a load has failed, so `record` may be outdated
+    std::optional<std::uint64_t> held_in;  // ownership::version() when this process became owner
+    std::weak_ptr<const void> demand;      // the writes that wait share it
+    std::string refusal;                   // why they need not wait
+    Micros waits_since = never;
+    Micros wanted_at{0};
+    Micros confirm_at{0};  // when a claim asks for reports again
+    Micros review_at = never;
+  } ownership;
 
   // ---- push.h ----
   struct Push {
@@ -261,6 +275,7 @@ class Replica {
   // ---- For the status of devices ----
   Micros count_held_at = never;    // held_count.h
   Micros review_debts_at = never;  // debts.h
+  Micros hold_orphans_at = never;  // merge_notes.h
   AttachmentProgress attachments;
 
   // ---- What devices have added, for `space_bytes_max` ----

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "host/merges.h"
 #include "members/device_index.h"
 #include "members/member_list.h"
 #include "members/restore_wait.h"
@@ -40,11 +41,9 @@ struct NodeView {
 class Step : public Part {
  public:
   Step(Context& context, const NodeView& view, Replica& subject, Effects& output)
-      : Part(context),
-        node(view),
-        replica(subject),
-        document(subject.document()),
-        effects(output) {}
+      : Part(context), node(view), replica(subject), document(subject.document()), effects(output) {
+    if (!is_system()) note_merges(document);
+  }
 
   const NodeView& node;
   Replica& replica;

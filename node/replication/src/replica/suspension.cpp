@@ -127,6 +127,7 @@ void prepare(Step& step) {
   run_now(replica.garbage.retire_at);
   run_now(replica.count_held_at);
   run_now(replica.review_debts_at);
+  run_now(replica.hold_orphans_at);
   for (const Peer& peer : step.node.peers.all()) {
     if (Progress* progress = replica.find(peer)) run_now(progress->acks.due_at);
   }

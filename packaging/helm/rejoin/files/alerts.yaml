@@ -47,6 +47,12 @@ groups:
         annotations:
           summary: A reachable peer has been missing writes for 10 minutes.
           description: Look for a slow link from {{ $labels.pod }} to {{ $labels.peer }}, or a hung disk there.
+      - alert: RejoinWritesNotExclusive
+        expr: increase(rejoin_nonexclusive_writes_total{SELECTOR}[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.pod }} ran exclusive writes without the owner of their space."
+          description: A lock or job may have been granted twice. Reconnect the owner, or replace it.
       - alert: RejoinClockAhead
         expr: increase(rejoin_times_ahead_total{SELECTOR}[10m]) > 0
         labels: {severity: warning}

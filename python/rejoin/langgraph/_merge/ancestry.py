@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from copy import copy
 from functools import lru_cache
 from itertools import groupby
@@ -16,6 +17,7 @@ from langgraph.pregel import Pregel
 from langgraph.pregel._checkpoint import channels_from_checkpoint, empty_checkpoint
 
 import rejoin
+from rejoin.langgraph._merge.foreign import channel_for, is_state
 from rejoin.langgraph._merge.updates import Channel, value_of
 from rejoin.langgraph._saver import RejoinSaver
 from rejoin.langgraph._threads.layout import (
@@ -38,7 +40,6 @@ class Ancestry:
     def __init__(
         self, graph: Graph | None, saver: RejoinSaver, thread: str, namespace: str
     ) -> None:
-        self._specs = graph.channels if graph else {}
         self._saver = saver
         self.thread = thread
         self.namespace = namespace
@@ -49,6 +50,9 @@ class Ancestry:
         (cells,) = saver._run(saver._requests.read(query))
         self.records = {each.id: each for each in map(saver._reader.record, (cells or {}).values())}
         self._find = lru_cache(maxsize=None)(self._read)
+        self.foreign = self._foreign_channels(graph) if graph else {}
+        """The stored state channels that the graph lacks, such as those of a newer version."""
+        self._specs = {**graph.channels, **self.foreign} if graph else {}
         self.channels = lru_cache(maxsize=32)(self._channels)
 
     def up_to(self, ends: Iterable[str], rank: str = "") -> dict[str, None]:
@@ -168,6 +172,21 @@ class Ancestry:
         versions = dict(record.checkpoint["channel_versions"])  # the caller may modify them
         record = record._replace(checkpoint={**record.checkpoint, "channel_versions": versions})
         return self._decoder.tuple_of(self.thread, record, entries, known.values)
+
+    def _foreign_channels(self, graph: Graph) -> dict[str, Channel]:
+        holders: dict[str, Record] = {}  # the newest with a value, if there is any
+        deltas: set[str] = set()
+        for record in sorted(self.records.values(), key=lambda each: each.rank):
+            deltas.update(record.metadata.get("counters_since_delta_snapshot", ()))
+            holders |= {name: record for name, ref in record.values.items() if ref != ["l"]}
+        channels = {}
+        for name in sorted((holders.keys() | deltas) - graph.channels.keys()):
+            if is_state(name):
+                value = None
+                with suppress(KeyError, rejoin.NotFound):
+                    value = self.load(holders[name].id).checkpoint["channel_values"][name]
+                channels[name] = channel_for(value, is_delta=name in deltas)
+        return channels
 
     def _began_anew(self, step: Record, channel: str) -> bool:
         """With `durability="exit"` and a new input, which drops the tasks of the parent."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 
 from langchain_core.runnables import RunnableConfig
 from langgraph.pregel import Pregel
@@ -14,6 +14,7 @@ from rejoin.langgraph._merge.ancestry import Ancestry, Graph
 from rejoin.langgraph._merge.namespace import Namespace
 from rejoin.langgraph._merge.pending import Pending, adopt_writes, open_interrupts
 from rejoin.langgraph._merge.report import Merged, Unjoined
+from rejoin.langgraph._merge.stand_in import StandIn
 from rejoin.langgraph._requests import Json, remove
 from rejoin.langgraph._saver import RejoinSaver
 from rejoin.langgraph._threads.layout import (
@@ -44,6 +45,11 @@ def merge(graph: Graph, config: RunnableConfig) -> Merged:
 async def amerge(graph: Graph, config: RunnableConfig) -> Merged:
     """Runs `merge` without blocking the event loop."""
     return await asyncio.to_thread(merge, graph, config)
+
+
+def merge_without_graph(saver: RejoinSaver, thread: str) -> Merged:
+    """Raises `UnmergedBranches`, and writes nothing, if the merge needs the graph."""
+    return Merger(StandIn.of(saver, thread), thread).run()
 
 
 def saver_of(graph: Graph) -> RejoinSaver:
@@ -94,12 +100,12 @@ class Merger:
             saver._run(saver._requests.apply(removals, wait=False))
         return self._report
 
-    def close_calls(self, answered: Collection[str]) -> None:
+    def close_calls(self, answered: Collection[str], text: Callable[[], str]) -> None:
         """Closes the open tool calls in the state that outlives a run: not that of single calls."""
         (ranks,) = self._saver._run(self._saver._requests.read(self._paths.ends))
         for name, at in map(parts_of, ranks or ()):
             if not is_single_call(name) and self.namespace(name).has_graph:
-                self.namespace(name).close_calls(at, answered)
+                self.namespace(name).close_calls(at, answered, text)
 
     def namespace(self, name: str) -> Namespace:
         if name not in self._namespaces:
@@ -145,6 +151,8 @@ class Merger:
             return self._is_running(subgraph.ancestry.records[at])
 
         is_needed = not is_single_call(name) or any(map(is_running, ids))
+        if is_needed and isinstance(self._graph, StandIn):
+            return  # the saver refuses the run if it calls this subgraph
         if is_needed and subgraph.has_graph:
             subgraph.join(ids, lambda _: False, lambda end: is_running(end.id))
             return

@@ -10,6 +10,7 @@ from langgraph.channels import AnyValue, BinaryOperatorAggregate, LastValue
 from langgraph.channels.delta import DeltaChannel
 
 from rejoin.langgraph._merge.ancestry import Ancestry
+from rejoin.langgraph._merge.foreign import NO_REDUCER, Foreign, ForeignDelta, is_settled
 from rejoin.langgraph._merge.messages import (
     Branch,
     has_unique_ids,
@@ -36,8 +37,9 @@ class Side(NamedTuple):
     steps: list[Record]  # those that the other branch lacks
 
 
-def has_reducer(channel: Channel) -> bool:
-    return not isinstance(channel, (LastValue, AnyValue))
+def is_plain(channel: Channel) -> bool:
+    """Whether the channel is known to have no reducer."""
+    return isinstance(channel, (LastValue, AnyValue)) and not isinstance(channel, Foreign)
 
 
 def join_channel(
@@ -53,18 +55,24 @@ def join_channel(
 
     Raises `NotRepeatable` if the winner's value has to stay as it is.
     """
+    if isinstance(winner.channel, ForeignDelta) and _changes(ancestry, name, winner, other):
+        raise NotRepeatable(NO_REDUCER)
     for side, rival in (other, winner), (winner, other):
-        if not any(ancestry.changes(step, name) for step in side.steps):
+        if not _changes(ancestry, name, side):
             return rival.channel, []
     values = value_of(winner.channel), value_of(other.channel)
-    if not has_reducer(winner.channel):
+    shared = ancestry.tips(at for at in winner.ancestors if at in other.ancestors)
+    if isinstance(winner.channel, Foreign):
+        if is_settled(*values, [value_of(state_at(at)[name]) for at in shared]):
+            return winner.channel, []
+        raise NotRepeatable(NO_REDUCER)
+    if is_plain(winner.channel):
         if same(*values):
             return winner.channel, []
         raise NotRepeatable("both branches set it, and it has no reducer")
     winner_first = not winner_last and _beginning(ancestry, winner) <= _beginning(ancestry, other)
     if _are_messages(winner, other):
-        shared = (at for at in winner.ancestors if at in other.ancestors)
-        bases = [value_of(state_at(at)[name]) for at in ancestry.tips(shared)]
+        bases = [value_of(state_at(at)[name]) for at in shared]
         branches = (Branch(ancestry, name, value_of(s.channel), s.steps) for s in (winner, other))
         messages, lost = join_messages(
             bases, *branches, winner_first=winner_first, is_waiting=winner_last
@@ -82,12 +90,18 @@ def replayed(ancestry: Ancestry, name: str, side: Side, onto: Side) -> Channel:
     steps = [step for step in side.steps if ancestry.changes(step, name)]
     if not steps:
         return onto.channel
-    if not has_reducer(side.channel):
+    if isinstance(side.channel, Foreign):
+        raise NotRepeatable(NO_REDUCER)
+    if is_plain(side.channel):
         return ancestry.channels(max(steps, key=lambda step: step.rank).id)[name]
     if not _are_messages(side, onto):
         return _repeat(ancestry, name, side, onto)
     values = value_of(onto.channel), value_of(side.channel)
     return _with_messages(onto.channel, replayed_messages(ancestry, name, steps, *values))
+
+
+def _changes(ancestry: Ancestry, name: str, *sides: Side) -> bool:
+    return any(ancestry.changes(step, name) for side in sides for step in side.steps)
 
 
 def _beginning(ancestry: Ancestry, side: Side) -> tuple[bool, bool, str]:

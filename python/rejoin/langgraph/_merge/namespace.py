@@ -7,12 +7,14 @@ from typing import Any
 
 from langchain_core.runnables import RunnableConfig
 
+from rejoin._adapters import UNKNOWN_OUTCOME
 from rejoin.langgraph._merge.ancestry import Ancestry, Graph
 from rejoin.langgraph._merge.checkpoints import write_state
 from rejoin.langgraph._merge.edits import Edits
 from rejoin.langgraph._merge.messages import by_id, has_unique_ids, rebased
 from rejoin.langgraph._merge.pending import Pending, open_interrupts, pending_at
 from rejoin.langgraph._merge.report import Merged, Repeated, Unjoined
+from rejoin.langgraph._merge.stand_in import StandIn
 from rejoin.langgraph._merge.states import States, state_at
 from rejoin.langgraph._merge.tool_calls import Results, field, is_conversation
 from rejoin.langgraph._merge.updates import Channel, same, value_of
@@ -64,6 +66,8 @@ class Namespace:
         head = (self.waiting or [*current.values()] or ends)[0]
         others = (at for at in ids if at != head.id)
         state = states.joined([head.id, *others], is_waiting=bool(self.waiting))
+        if isinstance(self._graph, StandIn):
+            self._graph.check(ancestry, self._report, len(self.waiting))
         self._pair(state, results, ancestry.values(head.id) if self.waiting else {})
         keep_tasks = bool(self.waiting and head.nodes)
         merged = write_state(self._saver, ancestry, ids, state, head, keep_tasks=keep_tasks)
@@ -80,12 +84,13 @@ class Namespace:
         self.report_repeats(results)
         return merged
 
-    def close_calls(self, at: str, answered: Collection[str]) -> None:
+    def close_calls(self, at: str, answered: Collection[str], text: Callable[[], str]) -> None:
         """Gives each open tool call of a paused checkpoint a result, unless one is `answered`."""
         end = pending_at(self._root, self.ancestry, at)
         if end.nodes and not any(call.id in answered for call in end.calls):
             state = state_at(self._graph, self.ancestry, at)
-            if self._pair(state, Results(self.ancestry, [at], []), {}):
+            results = Results(self.ancestry, [at], [])
+            if self._pair(state, results, {}, text() if end.calls else UNKNOWN_OUTCOME):
                 write_state(self._saver, self.ancestry, [at], state, end, keep_tasks=False)
 
     def follow(self, at: str, caller: Namespace, head: str) -> None:
@@ -159,13 +164,19 @@ class Namespace:
     def _stored(self, ids: Iterable[str]) -> dict[str, None]:
         return {at: None for at in ids if at in self.ancestry.records}
 
-    def _pair(self, state: dict[str, Channel], results: Results, paused: dict[str, Any]) -> bool:
+    def _pair(
+        self,
+        state: dict[str, Channel],
+        results: Results,
+        paused: dict[str, Any],
+        text: str = UNKNOWN_OUTCOME,
+    ) -> bool:
         """Repairs the conversations in `state`, and returns whether any has changed."""
         has_changed = False
         for name, channel in state.items():
             if not is_conversation(name, messages := value_of(channel)):
                 continue
-            paired, orphans = results.paired(name, messages, paused.get(name) or ())
+            paired, orphans = results.paired(name, messages, paused.get(name) or (), text)
             self._kept += (each for each in paired if field(each, "tool_call_id"))
             if not same(paired, messages):
                 state[name], has_changed = channel.from_checkpoint(paired), True

@@ -51,8 +51,12 @@ def pending_at(root: Graph, ancestry: Ancestry, at: str) -> Pending:
     return Pending(at, tuple(task.name for task in tasks), open_interrupts(writes), calls)
 
 
+def finished_tasks(writes: Sequence[PendingWrite]) -> set[str]:
+    return {task for task, channel, _ in writes if channel not in WRITES_IDX_MAP}
+
+
 def open_interrupts(writes: Sequence[PendingWrite]) -> frozenset[str]:
-    finished = {task for task, channel, _ in writes if channel not in WRITES_IDX_MAP}
+    finished = finished_tasks(writes)
     return frozenset(
         each.id
         for task, channel, value in writes

@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import logging
 from dataclasses import dataclass, field
 from typing import Any
 
 from langchain_core.runnables import RunnableConfig
+
+import rejoin
+
+_log = logging.getLogger("rejoin.langgraph")
 
 
 @dataclass(frozen=True)
@@ -36,3 +41,21 @@ class Merged:
     ends: list[RunnableConfig] = field(default_factory=list)
     unjoined: list[Unjoined] = field(default_factory=list)
     repeated: list[Repeated] = field(default_factory=list)
+
+    def log(self, thread: str) -> None:
+        for each in self.unjoined:  # values are user data, and stay out of the log
+            _log.warning("thread %r: %s: %s", thread, each.channel or each.value, each.reason)
+
+
+class UnmergedBranches(rejoin.Error):
+    """The thread has branches that only its graph can merge. The run has not continued."""
+
+    code = "unmerged_branches"
+
+
+def unmerged(thread: str, cause: str) -> UnmergedBranches:
+    return UnmergedBranches(
+        f"the thread has concurrent branches, and {cause}; wrap the compiled graph in"
+        " rejoin.langgraph.auto_merge, which merges them",
+        f"thread {thread}",
+    )

@@ -7,7 +7,7 @@ from functools import lru_cache
 from typing import Any
 
 from rejoin.langgraph._merge.ancestry import Ancestry, Graph
-from rejoin.langgraph._merge.channels import Side, has_reducer, join_channel, replayed
+from rejoin.langgraph._merge.channels import Side, is_plain, join_channel, replayed
 from rejoin.langgraph._merge.checkpoints import state_channels
 from rejoin.langgraph._merge.edits import Edits
 from rejoin.langgraph._merge.updates import Channel, NotRepeatable, same, value_of
@@ -17,7 +17,8 @@ Lose = Callable[[str, Any, str, str], None]  # channel, value, reason and checkp
 
 
 def state_at(graph: Graph | None, ancestry: Ancestry, at: str | None) -> State:
-    return {name: ancestry.channels(at)[name] for name in (state_channels(graph) if graph else ())}
+    names = [*state_channels(graph), *ancestry.foreign] if graph else []
+    return {name: ancestry.channels(at)[name] for name in names}
 
 
 class States:
@@ -46,7 +47,7 @@ class States:
         state = dict(self._current(ids[0]))
         if is_waiting:  # an approval applies to the values that it was requested for
             paused = state_at(self._graph, ancestry, ids[0])
-            state |= {name: each for name, each in paused.items() if not has_reducer(each)}
+            state |= {name: each for name, each in paused.items() if is_plain(each)}
         return self._join(state, ids, is_waiting, self._lose)
 
     def _join(self, state: State, ids: list[str], is_waiting: bool, lose: Lose) -> State:
@@ -59,7 +60,7 @@ class States:
                 channel = state[name]
                 lost: list[Any] = []
                 try:
-                    if same(value_of(channel), value_of(other)) and not has_reducer(channel):
+                    if is_plain(channel) and same(value_of(channel), value_of(other)):
                         continue
                     if our_steps is None or their_steps is None:
                         if not same(value_of(channel), value_of(other)):
@@ -67,7 +68,7 @@ class States:
                     elif (
                         is_waiting
                         and ids[0] in theirs
-                        and not has_reducer(channel)
+                        and is_plain(channel)
                         and channel.is_available()
                     ):
                         raise NotRepeatable("a resumed branch keeps the value that it paused with")

@@ -7,17 +7,23 @@ is identified by its id together with the message that makes it.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import takewhile
 from typing import Any, NamedTuple
 
 from langchain_core.messages import BaseMessage, ToolMessage
 
 import rejoin
+from rejoin._adapters import UNKNOWN_OUTCOME
 from rejoin.langgraph._merge.ancestry import Ancestry
 from rejoin.langgraph._merge.updates import listed
 
-_PLACEHOLDER = (
-    "No result was recorded for this tool call: the conversation continued before it completed."
+CANCELLED = "This call was waiting for approval when the conversation continued, and was cancelled."
+_PLACEHOLDERS = (
+    UNKNOWN_OUTCOME,
+    CANCELLED,
+    # Threads of 0.3.0 contain this one.
+    "No result was recorded for this tool call: the conversation continued before it completed.",
 )
 
 
@@ -48,7 +54,7 @@ def is_conversation(channel: str, value: Any) -> bool:
 
 
 def is_placeholder(message: Any) -> bool:
-    return bool(field(message, "content") == _PLACEHOLDER)
+    return field(message, "content") in _PLACEHOLDERS
 
 
 def _requests(message: Any, kind: str = "tool_calls") -> list[Any]:
@@ -85,6 +91,21 @@ def open_calls(channel: str, messages: Sequence[Any]) -> list[Call]:
         elif answered in unanswered:
             unanswered.remove(answered)
     return unanswered
+
+
+def open_requests(values: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """The unanswered tool calls in a state, as the model made them."""
+    found = []
+    for channel, value in values.items():
+        if is_conversation(channel, value) and (ids := {c.id for c in open_calls(channel, value)}):
+            message = next(each for each in reversed(value) if not field(each, "tool_call_id"))
+            found += [each for each in _requests(message) if each["id"] in ids]
+    return found
+
+
+def last_results(value: Any) -> Iterator[str]:
+    """The ids of the calls that the messages at the end of a list, or a single one, answer."""
+    return takewhile(bool, (field(each, "tool_call_id") for each in reversed(listed(value))))
 
 
 class Results:
@@ -133,12 +154,16 @@ class Results:
         return [call for call, found in self._found.items() if len(found) > 1]
 
     def paired(
-        self, channel: str, messages: list[Any], paused: Sequence[Any] = ()
+        self,
+        channel: str,
+        messages: list[Any],
+        paused: Sequence[Any] = (),
+        text: str = UNKNOWN_OUTCOME,
     ) -> tuple[list[Any], list[Result]]:
         """Returns the messages with one result directly after each call, and the orphaned results.
 
         `paused` is the conversation of a branch that goes on. If it ends in unanswered calls, these
-        are moved to the end and stay unanswered.
+        are moved to the end and stay unanswered. Any other call without a result gets `text`.
         """
         pending = open_calls(channel, paused)
         others: list[tuple[Any, list[Call]]] = []
@@ -157,7 +182,7 @@ class Results:
             for call in sorted(calls, key=lambda call: order.get(call, len(order))):
                 shown = sorted(answers.pop(call, []), key=_identity)
                 found = sorted((each.message for each in self.of(call)), key=_identity)
-                paired += sorted(shown + found, key=_rank)[:1] or _placeholder(message, call)
+                paired += sorted(shown + found, key=_rank)[:1] or _placeholder(message, call, text)
         if pending:
             start = max(i for i, each in enumerate(paused) if not field(each, "tool_call_id"))
             paired += paused[start:]
@@ -178,13 +203,13 @@ def _identity(result: Any) -> str:
     return str(field(result, "id"))
 
 
-def _placeholder(message: Any, call: Call) -> list[Any]:
+def _placeholder(message: Any, call: Call, text: str) -> list[Any]:
     """The id is deterministic, so concurrent merges produce the same message."""
     request = next((each for each in _requests(message) if each["id"] == call.id), None)
     if not request:
         return []
     if isinstance(message, dict):
-        return [{"role": "tool", "tool_call_id": call.id, "content": _PLACEHOLDER}]
+        return [{"role": "tool", "tool_call_id": call.id, "content": text}]
     identity = f"{message.id}:{call.id}" if message.id else None
     name = request.get("name")
-    return [ToolMessage(_PLACEHOLDER, tool_call_id=call.id, name=name, status="error", id=identity)]
+    return [ToolMessage(text, tool_call_id=call.id, name=name, status="error", id=identity)]

@@ -27,7 +27,7 @@ import rejoin
 from rejoin import Steps
 from rejoin._adapters import checked_space
 from rejoin.langgraph._requests import Json, Requests, small_batches
-from rejoin.langgraph._store import items, matching, searching, vectors
+from rejoin.langgraph._store import erasing, items, matching, searching, vectors
 
 
 class RejoinStore(BaseStore):
@@ -70,6 +70,13 @@ class RejoinStore(BaseStore):
                 await asyncio.gather(*map(model.aembed_query, batch.queries)),
             )
         return await self._node.aio.run(batch.steps(self._requests))
+
+    def erase(self, prefix: tuple[str, ...]) -> None:
+        """Destroys the items whose namespace and key begin with these labels, and their history."""
+        self._node.sync.run(erasing.erase(self._requests, erasing.checked_prefix(prefix)))
+
+    async def aerase(self, prefix: tuple[str, ...]) -> None:
+        await self._node.aio.run(erasing.erase(self._requests, erasing.checked_prefix(prefix)))
 
 
 class _Batch:

@@ -27,6 +27,7 @@ _INDEXES = {
         "fields": {"updated": "/updated", "metadata": "/metadata/**"},
     },
     "stamps": {"path": "/stamps/*", "fields": {"born": "/born"}},
+    "leases": {"path": "/resumes/*/*", "fields": {"lease": "/lease"}},
 }
 _THREADS_PER_SEARCH = 200
 

@@ -5,18 +5,21 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import Any, cast
 from urllib.parse import quote
+
+from langchain_core.runnables import RunnableConfig
+from langgraph.checkpoint.base import EXCLUDED_METADATA_KEYS, Checkpoint
 
 import rejoin
 from rejoin._offload import _PREFIX
-from rejoin.langgraph._requests import Json, assign
-from rejoin.langgraph._threads.layout import Paths, Record
+from rejoin.langgraph._requests import Json, assign, remove
+from rejoin.langgraph._threads.layout import UNSET_KEYS, Paths, Record
 
 _KEY_CHARACTERS_MAX = 200
 _VALUE_CHARACTERS_MAX = 1024
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
-_OF_ONE_CHECKPOINT = frozenset({"source", "step"})
+_OF_ONE_CHECKPOINT = frozenset({"source", "step", "parents"})
 
 
 class Labels:
@@ -28,11 +31,7 @@ class Labels:
         self._keys = None if keys is None else frozenset(keys)
 
     def indexed(self, metadata: Mapping[str, Any]) -> Json:
-        return {
-            key: value
-            for key, value in metadata.items()
-            if (self._keys is None or key in self._keys) and _is_name(key) and _is_scalar(value)
-        }
+        return {k: v for k, v in metadata.items() if self._may_index(k) and _is_scalar(v)}
 
     def of_thread(self, metadata: Mapping[str, Any]) -> Json:
         return {k: v for k, v in self.indexed(metadata).items() if k not in _OF_ONE_CHECKPOINT}
@@ -50,15 +49,38 @@ class Labels:
         for record in sorted(records, key=lambda each: each.rank):
             tie_breaker = quote(record.id)[-12:] + quote(thread)[-48:]
             updated = max(updated, f"{str(record.checkpoint.get('ts', ''))[:64]} {tie_breaker}")
+            for key in self._unset_by(record):
+                metadata.pop(key, None)
             metadata |= self.of_thread(record.metadata)
         return {"updated": updated, "metadata": metadata}
 
     def labelling(self, paths: Paths, record: Record) -> Json:
         return assign(paths.label(record.key), self.label(record))
 
-    def summarizing(self, paths: Paths, record: Record) -> Json:
+    def summarizing(self, paths: Paths, record: Record) -> list[Json]:
         summary = self.summary(paths.thread, [record])
-        return {"op": "import", "path": paths.summary, "json": summary, "remove_missing": False}
+        return [
+            *(remove(paths.summary_key(key)) for key in self._unset_by(record)),
+            {"op": "import", "path": paths.summary, "json": summary, "remove_missing": False},
+        ]
+
+    def _may_index(self, key: str) -> bool:
+        return (self._keys is None or key in self._keys) and _is_name(key)
+
+    def _unset_by(self, record: Record) -> list[str]:
+        keys = [key for key, value in record.metadata.items() if not _is_scalar(value)]
+        keys += record.checkpoint.get(UNSET_KEYS, ())
+        return [key for key in keys if self._may_index(key) and key not in _OF_ONE_CHECKPOINT]
+
+
+def unsetting(
+    checkpoint: Checkpoint, config: RunnableConfig, stored: Mapping[str, Any]
+) -> Checkpoint:
+    """Adds the keys of the run's metadata that `stored` lacks: LangGraph keeps only scalars."""
+    given = {**(config.get("metadata") or {}), **config["configurable"]}
+    dropped = given.keys() - stored.keys() - EXCLUDED_METADATA_KEYS
+    keys = sorted(key for key in dropped if _is_name(key) and not key.startswith("__"))
+    return cast(Checkpoint, {**checkpoint, UNSET_KEYS: keys}) if keys else checkpoint
 
 
 def _is_name(key: object) -> bool:

@@ -23,6 +23,9 @@ from rejoin.langgraph._threads.values import Ref
 COMMAND_TASK = "00000000-0000-0000-0000-000000000000"  # LangGraph's id for what a Command writes
 MERGE_TASK = "rejoin:merge"  # an entry without writes: a merge has taken this checkpoint in
 LEFT_ENDS = "rejoin:left"  # in a stored checkpoint: the ids of the ends that time travel has left
+UNSET_KEYS = (
+    "rejoin:unset"  # in a stored checkpoint: metadata of its run that LangGraph has dropped
+)
 _ALIAS_PREFIX = 18  # the timestamp of a UUID, so that an alias sorts next to the original
 
 
@@ -106,6 +109,9 @@ class Paths:
 
     def label(self, key: str) -> str:
         return f"{self.labels}/register:{rejoin.escape(key)}"
+
+    def summary_key(self, key: str) -> str:
+        return f"{self.summary}/metadata/register:{rejoin.escape(key)}"
 
     def value(self, name: str) -> str:
         return f"{self.values}/register:{name}"

@@ -18,6 +18,7 @@ from rejoin.langgraph._requests import Requests, assign, remove
 from rejoin.langgraph._threads.cache import Cache, Known
 from rejoin.langgraph._threads.layout import (
     LEFT_ENDS,
+    UNSET_KEYS,
     Entry,
     Paths,
     Record,
@@ -145,6 +146,7 @@ class Reader:
         join = self.codec.join
         checkpoint: Any = record.checkpoint
         checkpoint.pop(LEFT_ENDS, None)
+        checkpoint.pop(UNSET_KEYS, None)
         metadata: Any = record.metadata
         checkpoint["channel_values"] = {k: join(ref, values) for k, ref in record.values.items()}
         return CheckpointTuple(

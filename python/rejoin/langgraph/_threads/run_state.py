@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from secrets import token_hex
+from typing import TYPE_CHECKING
 
 from langchain_core.runnables import RunnableConfig
 
@@ -11,6 +12,9 @@ from rejoin import Steps
 from rejoin.langgraph._threads.cache import Known
 from rejoin.langgraph._threads.reading import Reader
 from rejoin.langgraph._threads.travel import Travel
+
+if TYPE_CHECKING:
+    from rejoin.langgraph._lease import Lease
 
 KEY = "__pregel_rejoin_run"  # LangGraph omits keys with this prefix from its debug output
 _RUNTIME = "__pregel_runtime"  # in the config of a run, and not in that of `get_state`
@@ -21,6 +25,9 @@ _log = logging.getLogger("rejoin.langgraph")
 class RunState:
     def __init__(self, thread: str, pinned: str | None = None) -> None:
         self.thread = thread
+        self.needs_merge = True
+        """False if `auto_merge` has prepared the run, or its config names a checkpoint."""
+        self.lease: Lease | None = None
         self.pinned = pinned
         """The root checkpoint that the run follows, or "" if the thread had none."""
         self.last: str | None = None

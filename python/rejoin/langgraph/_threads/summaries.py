@@ -22,7 +22,7 @@ class ThreadSummary(NamedTuple):
     updated_at: str
     """The time of its last checkpoint, in ISO 8601."""
     metadata: dict[str, Any]
-    """The last value that a run gave to each indexed key."""
+    """The last value that a run gave to each key, if that value is indexed."""
 
 
 class ThreadPage(NamedTuple):

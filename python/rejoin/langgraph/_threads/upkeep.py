@@ -100,7 +100,7 @@ def prune(reader: Reader, threads: Sequence[str], strategy: str) -> Steps[None]:
         raise rejoin.InvalidArgument(
             f'strategy must be "keep_latest" or "delete", not {strategy!r}'
         )
-    if threads and (absent := (yield from _catch_up(reader))):
+    if threads and (absent := (yield from catch_up(reader))):
         raise rejoin.Timeout(
             f"nothing was pruned: {', '.join(absent)} does not respond and may have branches that"
             " need the older checkpoints; retry when it is reachable, or remove it from the cluster"
@@ -109,14 +109,14 @@ def prune(reader: Reader, threads: Sequence[str], strategy: str) -> Steps[None]:
         whole = yield from reader.whole(thread)
         records = _records(reader, whole.checkpoints)
         ends = actual_ends(records, whole.ends)
-        finished = _finished_calls(records, ends)
+        finished = finished_calls(records, ends)
         live = [key for key in ends if parts_of(key)[0] not in finished]
         yield from _drop(reader, thread, whole, records, records.keys() - _needed(records, live))
     yield from _sweep(reader, threads)
 
 
-def _catch_up(reader: Reader) -> Steps[list[str]]:
-    return reader.requests.catch_up(_PEER_TIMEOUT_MS, _MEMBERS_TIMEOUT_MS)
+def catch_up(reader: Reader, outcome: str = "nothing was pruned") -> Steps[list[str]]:
+    return reader.requests.catch_up(_PEER_TIMEOUT_MS, _MEMBERS_TIMEOUT_MS, outcome)
 
 
 def _ids(ids: Sequence[str]) -> list[str]:
@@ -129,7 +129,7 @@ def _records(reader: Reader, cells: Json | None) -> dict[str, Record]:
     return {key: reader.record(cell) for key, cell in (cells or {}).items()}
 
 
-def _finished_calls(records: dict[str, Record], ends: Collection[str]) -> set[str]:
+def finished_calls(records: dict[str, Record], ends: Collection[str]) -> set[str]:
     """The namespaces of single subgraph calls that the root graph has moved past."""
     roots = [records[key] for key in ends if not records[key].namespace]
     if len(roots) != 1:
@@ -220,7 +220,7 @@ def _sweep(reader: Reader, threads: Sequence[str]) -> Steps[None]:
         if names := _unused(reader, (yield from reader.whole(thread))):
             unused[thread] = names
     try:
-        if not unused or (yield from _catch_up(reader)):
+        if not unused or (yield from catch_up(reader)):
             return
     except (rejoin.Forbidden, rejoin.Unavailable):  # over HTTP, the peers' state may be unknown
         return

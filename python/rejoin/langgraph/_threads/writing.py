@@ -64,6 +64,9 @@ class Writer:
         keys = [key_of(namespace, parent) for parent in parents]
         name = run.name if run else self.name
         loaded = run.loaded if run else {}
+        lease = run.lease if run and not namespace else None
+        if lease:
+            lease.note_results(checkpoint["channel_values"].values())
         while True:
             known = self.reader.cache.get(thread)
             if keys and not (known and keys[0] in known.parents):
@@ -93,7 +96,12 @@ class Writer:
             is_copy = not run and metadata.get("source") == "fork"
             if is_copy and (original := known.original_of(record)):
                 record = record._replace(writer=original.writer, saw=original.saw)
-            operations = self._operations(known.paths, record, keys, abandoned)
+            # A run without `auto_merge` creates rights too, so that one with it can continue.
+            right = [rights.creation(known.paths, record.id)] if run or self.creates_rights else []
+            held = None
+            if lease:
+                right, held = lease.right_of(record)
+            operations = self._operations(known.paths, record, keys, abandoned, right)
             if (yield from self._commit(thread, known, splitter, operations)):
                 known.note(record, [])
                 for key in keys:
@@ -101,10 +109,17 @@ class Writer:
                 loaded[record.key] = []
                 if run and not namespace:
                     run.note(known, record.id)
+                if lease:
+                    lease.held = held
                 return
 
     def _operations(
-        self, paths: Paths, record: Record, parents: list[str], abandoned: Sequence[str]
+        self,
+        paths: Paths,
+        record: Record,
+        parents: list[str],
+        abandoned: Sequence[str],
+        right: list[Json],
     ) -> list[Json]:
         try:
             cell = self.reader.codec.encode(record)
@@ -119,11 +134,11 @@ class Writer:
         if len(parents) > 1:
             mark = Entry(self.name, MERGE_TASK, "", [])
             ends += (self._push(paths, parent, mark) for parent in parents)
-        elif self.creates_rights and not record.namespace:
+        elif right and not record.namespace:
             ends += (remove(paths.resume(parts_of(each)[1])) for each in (*parents, *abandoned))
-            ends.append(rights.creation(paths, record.id))
+            ends += right
         if not record.namespace:
-            ends.append(self.labels.summarizing(paths, record))
+            ends += self.labels.summarizing(paths, record)
         return [
             unless_there(place, *ends),
             assign(place, cell),
@@ -139,6 +154,8 @@ class Writer:
         task_path: str,
         run: RunState | None = None,
     ) -> Steps[None]:
+        if run and run.lease:
+            run.lease.note_results(value for _, value in writes)
         while True:
             known = self.reader.cache.get(thread) or (yield from self.refresh(thread))
             if run and (yield from run.was_deleted(self.reader, known)):

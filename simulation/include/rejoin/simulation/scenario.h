@@ -145,6 +145,8 @@ struct WorkloadOptions {
   Range<Duration> backlog_every = Range<Duration>::of(Duration(0));
   // Likewise: each node adds to, sets or removes float counters with a TTL.
   Range<Duration> spending_every = Range<Duration>::of(Duration(0));
+  // Likewise: each node makes exclusive writes, spends a budget, and sometimes stops gracefully.
+  Range<Duration> exclusive_every = Range<Duration>::of(Duration(0));
 
   bool writes_type(Type type) const { return types.empty() || types.contains(type); }
   // Step 0, a client's arrival, happens for those that take any.

@@ -25,9 +25,9 @@ def flaky(self):
     return self.request.retries
 
 
-@shared_task(name="worker_name", bind=True)
-def worker_name(self):
-    return self.request.hostname
+@shared_task(name="count", bind=True)
+def count(self, key):
+    return self.backend.client.incr(key)
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { FlowProducer, Queue, QueueEvents, Relay, Worker } from "bullmq";
-import { A, B, partition, waitUntil } from "./cluster.js";
+import { A, B, synchronize, waitUntil } from "./cluster.js";
 
 /** Returns a Queue, Worker or QueueEvents that is named after the test `t`, and closed when it ends. */
 function open(t, Kind, { url = A, ...options } = {}, ...processor) {
@@ -12,7 +12,8 @@ function open(t, Kind, { url = A, ...options } = {}, ...processor) {
   return object;
 }
 
-const work = (t, processor, options) => open(t, Worker, options, processor);
+/** Starts a worker on each node. */
+const work = (t, processor, options) => [B, A].map((url) => open(t, Worker, { url, ...options }, processor));
 
 function completes(queue, count) {
   return waitUntil(async () => (await queue.getCompletedCount()) >= count, `${count} completed jobs`);
@@ -21,14 +22,14 @@ function completes(queue, count) {
 const numbers = (length) => Array.from({ length }, (_, index) => index);
 const jobs = (length) => numbers(length).map((number) => ({ name: "job", data: { number } }));
 
-test("one node - workers share jobs and run each once", async (t) => {
+test("every node - workers share jobs and run each once", async (t) => {
   const queue = open(t, Queue);
   const seen = [];
   const double = async (job) => {
     seen.push(job.data.number);
+    await waitUntil(() => seen.length > 4, "a job on the other worker");
     return job.data.number * 2;
   };
-  work(t, double, { concurrency: 4, metrics: { maxDataPoints: 10 } });
   work(t, double, { concurrency: 4, metrics: { maxDataPoints: 10 } });
   const added = await queue.addBulk(jobs(200));
   await completes(queue, 200);
@@ -38,26 +39,27 @@ test("one node - workers share jobs and run each once", async (t) => {
   );
   assert.equal((await queue.getJob(added[21].id)).returnvalue, 42);
   assert.equal((await queue.getMetrics("completed")).meta.count, 200);
-  await waitUntil(async () => (await queue.getWorkersCount()) === 2, "the list of workers");
+  await waitUntil(async () => (await queue.getWorkersCount()) === 1, "the list of this node's workers");
   assert.equal((await queue.clean(0, 50)).length, 50);
   await queue.obliterate();
   assert.equal(await queue.getCompletedCount(), 0);
 });
 
-test("one node - waiting jobs are cleaned and drained", async (t) => {
+test("every node - waiting jobs are cleaned and drained", async (t) => {
   const queue = open(t, Queue);
   await queue.addBulk(jobs(30));
-  await queue.clean(0, 10, "wait");
-  assert.equal(await queue.count(), 20);
+  const other = open(t, Queue, { url: B });
+  await other.clean(0, 10, "wait");
+  assert.equal(await other.count(), 20);
   await queue.drain();
   assert.equal(await queue.count(), 0);
 });
 
-test("one node - QueueEvents reports progress, results and failures", async (t) => {
+test("every node - QueueEvents reports progress, results and failures", async (t) => {
   const queue = open(t, Queue);
   const events = open(t, QueueEvents, { lastEventId: "0" });
   const progress = once(events, "progress");
-  work(t, async (job) => {
+  open(t, Worker, { url: B }, async (job) => {
     if (job.name === "bad") throw new Error("no luck");
     await job.updateProgress({ percent: 50 });
     await job.log("halfway");
@@ -70,7 +72,7 @@ test("one node - QueueEvents reports progress, results and failures", async (t) 
   await assert.rejects((await queue.add("bad", {})).waitUntilFinished(events), /no luck/);
 });
 
-test("one node - jobs are retried and delayed", async (t) => {
+test("every node - jobs are retried and delayed", async (t) => {
   const queue = open(t, Queue);
   work(t, async (job) => {
     if (job.name === "flaky" && job.attemptsMade < 2) throw new Error("not yet");
@@ -83,10 +85,11 @@ test("one node - jobs are retried and delayed", async (t) => {
   assert.ok((await queue.getJob(delayed.id)).returnvalue >= delayed.timestamp + 300);
 });
 
-test("one node - a paused queue resumes by priority, without duplicates", async (t) => {
+test("every node - a paused queue resumes by priority, without duplicates", async (t) => {
   const queue = open(t, Queue);
   const order = [];
   await queue.pause();
+  await queue.setGlobalConcurrency(1);
   work(t, async (job) => order.push(job.opts.priority));
   for (const priority of [3, 2_000_000, 1, 3, 2]) {
     await queue.add("job", {}, { priority, deduplication: { id: `p${priority}` } });
@@ -96,7 +99,7 @@ test("one node - a paused queue resumes by priority, without duplicates", async 
   assert.deepEqual(order, [1, 2, 3, 2_000_000]);
 });
 
-test("one node - a flow's parent gets the results of its children", async (t) => {
+test("every node - a flow's parent gets the results of its children", async (t) => {
   const queue = open(t, Queue);
   const flows = new FlowProducer({ connection: { url: A } });
   t.after(() => flows.close());
@@ -110,7 +113,7 @@ test("one node - a flow's parent gets the results of its children", async (t) =>
   assert.equal((await queue.getDependencies(job.id, "processed", 0, -1)).items.length, 5);
 });
 
-test("one node - job schedulers repeat jobs", async (t) => {
+test("every node - job schedulers repeat jobs", async (t) => {
   const queue = open(t, Queue);
   const runs = { interval: 0, cron: 0 };
   work(t, async (job) => runs[job.name]++);
@@ -124,7 +127,7 @@ test("one node - job schedulers repeat jobs", async (t) => {
   );
 });
 
-test("one node - a rate limit holds jobs back", async (t) => {
+test("every node - a rate limit holds jobs back", async (t) => {
   const queue = open(t, Queue);
   await queue.addBulk(jobs(3));
   const start = Date.now();
@@ -133,18 +136,18 @@ test("one node - a rate limit holds jobs back", async (t) => {
   assert.ok(Date.now() - start >= 400);
 });
 
-test("one node - the job of a dead worker goes to another", async (t) => {
+test("every node - the job of a dead worker goes to another", async (t) => {
   const queue = open(t, Queue);
   const { id } = await queue.add("job", {});
-  const dead = work(t, null, { lockDuration: 100, stalledInterval: 100 });
+  const dead = open(t, Worker, { url: A, lockDuration: 100, stalledInterval: 100 }, null);
   assert.equal((await dead.getNextJob("token")).id, id);
-  work(t, async () => "recovered", { stalledInterval: 100 });
+  open(t, Worker, { url: B, stalledInterval: 100 }, async () => "recovered");
   await completes(queue, 1);
   assert.equal((await queue.getJob(id)).stalledCounter, 1);
 });
 
-test("one node - a relay delivers messages", async (t) => {
-  const [sender, receiver] = numbers(2).map(() => new Relay({ connection: { url: A } }));
+test("every node - a relay delivers messages", async (t) => {
+  const [sender, receiver] = [A, B].map((url) => new Relay({ connection: { url } }));
   t.after(() => Promise.all([sender.close(), receiver.close()]));
   const received = [];
   await receiver.subscribe("orders.*", (message) => received.push(message.data));
@@ -153,11 +156,10 @@ test("one node - a relay delivers messages", async (t) => {
   assert.deepEqual(received, [{ id: 1 }]);
 });
 
-test("two nodes give two jobs the same ID, and one is lost", async (t) => {
+test("every node - concurrent jobs get different IDs", async (t) => {
   const queues = [A, B].map((url) => open(t, Queue, { url }));
-  await partition(async () => {
-    for (const queue of queues) assert.equal((await queue.add("job", {})).id, "1");
-  });
-  const waiting = await queues[0].getWaiting();
-  assert.deepEqual([...new Set(waiting.map((job) => job.id))], ["1"]);
+  const added = await Promise.all(numbers(20).map((number) => queues[number % 2].add("job", {})));
+  assert.equal(new Set(added.map((job) => job.id)).size, 20);
+  await synchronize();
+  assert.equal((await queues[0].getWaiting()).length, 20);
 });

@@ -3,9 +3,8 @@ import asyncio
 import pytest
 from channels_redis.core import RedisChannelLayer
 from channels_redis.pubsub import RedisPubSubChannelLayer
-from cluster import URLS, partition, synchronize
+from cluster import URLS, synchronize
 from real_nodes import PATIENCE
-from redis import ResponseError
 
 
 @pytest.fixture
@@ -49,32 +48,22 @@ async def test_every_node_reaches_groups_and_consumers(layers):
     assert await receive(b, on_b) == ["direct"]
 
 
-async def test_no_node_takes_a_large_message_except_through_pubsub(layers):
-    a, _ = layers
-    with pytest.raises(ResponseError, match="4096"):
-        await a.send(await a.new_channel(), {"type": "chat", "n": "x" * 4096})
-
-    sender, receiver = (RedisPubSubChannelLayer(hosts=layer.hosts) for layer in layers)
-    channel = await receiver.new_channel()
+@pytest.mark.parametrize("layers", [RedisChannelLayer, RedisPubSubChannelLayer], indirect=True)
+async def test_every_node_takes_a_large_message(layers):
+    a, b = layers
+    channel = await b.new_channel()
     synchronize()
-    await sender.send(channel, {"type": "chat", "n": "x" * 100_000})
-    assert await receive(receiver, channel) == ["x" * 100_000]
-    await sender.flush()
-    await receiver.flush()
+    await a.send(channel, {"type": "chat", "n": "x" * 100_000})
+    assert await receive(b, channel) == ["x" * 100_000]
 
 
-async def test_one_node_shares_a_named_channel_among_workers(layers):
-    a, _ = layers
-    other = RedisChannelLayer(hosts=a.hosts)
+async def test_every_node_shares_a_named_channel_among_workers(layers):
     for number in range(20):
-        await a.send("thumbnails", {"type": "resize", "n": number})
-    first = await receive(a, "thumbnails", 10)
-    second = await receive(other, "thumbnails", 10)
-    assert first + second == list(range(20))
-    await other.close_pools()
-
-
-async def test_two_nodes_both_deliver_a_message_of_a_named_channel(layers):
-    await layers[0].send("twice", {"type": "resize", "n": 1})
-    with partition():
-        assert [await receive(layer, "twice") for layer in layers] == [[1], [1]]
+        await layers[0].send("thumbnails", {"type": "resize", "n": number})
+    synchronize()
+    received = []
+    for layer in layers * 10:
+        received += await receive(layer, "thumbnails")
+        # As on Redis, the next worker would restore a message whose backup still exists.
+        await asyncio.gather(*layer.receive_cleaners)
+    assert received == list(range(20))

@@ -1,5 +1,5 @@
 import django
-from cluster import A, B, partition, synchronize
+from cluster import LOCAL_URLS, A, B, partition, synchronize
 from django.conf import settings
 from django.contrib.sessions.backends.cache import SessionStore
 from django.core.cache import caches
@@ -12,6 +12,7 @@ settings.configure(
     CACHES={
         "default": {"BACKEND": BACKEND, "LOCATION": A},
         "b": {"BACKEND": BACKEND, "LOCATION": B},
+        **{url: {"BACKEND": BACKEND, "LOCATION": url} for url in LOCAL_URLS},
     },
 )
 django.setup()
@@ -25,12 +26,11 @@ def session(alias, key=None):
 def test_every_node_serves_the_cache():
     a, b = caches["default"], caches["b"]
     a.set_many({"page": {"title": "Köln"}, "stale": "old", "views": 0})
-    a.incr("views")
-    with partition():
-        a.incr("views", 2)
-        b.incr("views", 5)
-        b.delete("stale")
-        assert [each.add("first", "mine") for each in (a, b)] == [True, True]
+    synchronize()
+    assert [a.incr("views"), b.incr("views", 2), a.incr("views", 5)] == [1, 3, 8]
+    assert [each.add("first", "mine") for each in (a, b)] == [True, False]
+    b.delete("stale")
+    synchronize()
     for each in a, b:
         assert each.get_many(["page", "stale", "views"]) == {"page": {"title": "Köln"}, "views": 8}
 
@@ -39,6 +39,18 @@ def test_every_node_serves_the_cache():
     b.clear()
     synchronize()
     assert a.get("views") is None
+
+
+def test_local_rules_serve_the_cache_in_a_partition():
+    a, b = (caches[url] for url in LOCAL_URLS)
+    a.set_many({"stale": "old", "views": 1})
+    with partition():
+        a.incr("views", 2)
+        b.incr("views", 5)
+        b.delete("stale")
+        assert [each.add("first", "mine") for each in (a, b)] == [True, True]
+    for each in a, b:
+        assert each.get_many(["stale", "views"]) == {"views": 8}
 
 
 def test_every_node_serves_a_session():

@@ -2,15 +2,17 @@ import asyncio
 
 import pytest
 import redis
-from cluster import URLS, partition, synchronize
+from cluster import LOCAL_URLS, URLS, partition, synchronize
 from litellm.caching.redis_cache import RedisCache
 from litellm.redis.stores.connection import connect
 from litellm.redis.stores.spend_counters import SpendCounterStore, key_counter
 
+local_rules = pytest.mark.parametrize("caches", [LOCAL_URLS], ids=["local"], indirect=True)
+
 
 @pytest.fixture
-async def caches():
-    return [RedisCache(url=url) for url in URLS]
+async def caches(request):
+    return [RedisCache(url=url) for url in getattr(request, "param", URLS)]
 
 
 @pytest.fixture
@@ -30,7 +32,17 @@ async def test_every_node_adds_costs_through_the_cache(caches):
     assert all(0 < redis.from_url(url).ttl("spend") <= 1000 for url in URLS)
 
 
-async def test_every_node_adds_costs_to_a_seeded_counter(stores):
+async def test_every_node_seeds_the_counter_once_and_returns_the_total(stores):
+    counter = key_counter("shared")
+    totals = []
+    for store, seed in zip(stores, (10.5, 99), strict=True):
+        await store.seed(counter, seed, increment_if_lost=False)
+        totals.append(await store.increment(counter, 0.25))
+    assert totals == [10.75, 11]
+
+
+@local_rules
+async def test_local_rules_add_costs_to_a_seeded_counter(stores):
     counter = key_counter("seeded")
     await stores[0].seed(counter, 10.5, increment_if_lost=False)
     with partition():
@@ -39,7 +51,8 @@ async def test_every_node_adds_costs_to_a_seeded_counter(stores):
     assert [await store.read(counter) for store in stores] == [(12, True)] * 2
 
 
-async def test_every_node_may_seed_the_counter(stores):
+@local_rules
+async def test_local_rules_let_both_sides_of_a_partition_seed_the_counter(stores):
     counter = key_counter("cold")
     with partition():
         for store in stores:

@@ -6,8 +6,9 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
 
-export const { URL_A: A, URL_B: B } = process.env;
-assert.ok(A && B, "test_software.py sets URL_A and URL_B");
+// LOCAL_A and LOCAL_B name a database with local rules.
+export const { URL_A: A, URL_B: B, LOCAL_URL_A: LOCAL_A, LOCAL_URL_B: LOCAL_B } = process.env;
+assert.ok(A && B && LOCAL_A && LOCAL_B, "test_software.py sets the URLs");
 const PATIENCE_MS = 120_000;
 
 /** Returns a client that is closed when the test `t` ends. */
@@ -27,7 +28,7 @@ export async function waitUntil(holds, what) {
 
 /** Resolves when each node has the writes of the other. */
 export async function synchronize() {
-  for (const url of [A, B]) {
+  for (const url of [A, B, LOCAL_A, LOCAL_B]) {
     const client = new Redis(url);
     const replies = await client.pipeline().set("sync", "").del("sync").wait(1, PATIENCE_MS).exec();
     client.disconnect();

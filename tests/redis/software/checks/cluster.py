@@ -13,6 +13,7 @@ import redis
 from real_nodes import PATIENCE
 
 A, B = URLS = os.environ["URL_A"], os.environ["URL_B"]
+LOCAL_URLS = os.environ["LOCAL_URL_A"], os.environ["LOCAL_URL_B"]  # a database with local rules
 ADDRESSES = [(url.hostname, url.port) for url in map(urlsplit, URLS)]
 refused = []
 
@@ -41,7 +42,7 @@ def only_the_nodes_are_used():
 
 def synchronize():
     """Returns when each node has the writes of the other."""
-    for url in URLS:
+    for url in *URLS, *LOCAL_URLS:
         with redis.from_url(url, socket_timeout=PATIENCE) as client:
             pipeline = client.pipeline(transaction=False)
             assert pipeline.set("sync", "").delete("sync").wait(1, 0).execute()[-1] == 1

@@ -2,13 +2,28 @@ import os
 import time
 
 from huey import RedisHuey
+from real_nodes import wait_until
 
-huey = RedisHuey("main", url=os.environ["URL_A"], store_intermediate_errors=False)
+URL = os.environ.get("WORKER_URL", os.environ["URL_A"])
+huey = RedisHuey("main", url=URL, store_intermediate_errors=False)
 
 
 @huey.task()
 def add(x, y):
     return x + y
+
+
+@huey.task()
+def meet():
+    """Ends only when a second worker runs it too."""
+    huey.storage.conn.incr("met")
+    wait_until(lambda: huey.storage.conn.get("met") == b"2", "the other worker")
+    return URL
+
+
+@huey.task()
+def count():
+    return huey.storage.conn.incr("runs")
 
 
 @huey.task()

@@ -5,6 +5,7 @@ import { NotFound } from "../../errors.js";
 import { copyOf } from "../../equality.js";
 import {
   commandTask,
+  compareText,
   deltaRefs,
   type Entry,
   keyOf,
@@ -17,6 +18,7 @@ import {
 } from "../threads/layout.js";
 import type { Reader } from "../threads/reader.js";
 import { assemble, type Cells, namesIn, type Ref } from "../threads/values.js";
+import { foreignChannel, isTrigger } from "./foreign.js";
 import { type Channel, channelsOf, type Graph, isKind, valueOf } from "./graph.js";
 
 const cachedStatesMax = 32;
@@ -30,6 +32,8 @@ export interface Update {
 /** The values that it returns are shared: do not modify them. */
 export class Ancestry {
   readonly records: Map<string, Stored> = new Map();
+  /** The stored state channels that the graph lacks, such as those of a newer version. */
+  readonly foreign: string[] = [];
   readonly #steps = new Map<string, Step>();
   readonly #metadata = new Map<string, CheckpointMetadata | undefined>();
   readonly #decoded = new Map<string, unknown>();
@@ -61,6 +65,7 @@ export class Ancestry {
       ancestry.#steps.set(id, step);
       ancestry.#metadata.set(id, (await reader.codec.decode(metadata)) as CheckpointMetadata);
     }
+    if (graph) ancestry.#addForeignChannels();
     return ancestry;
   }
 
@@ -189,6 +194,24 @@ export class Ancestry {
         name === channel ? [{ identity: [originOf(parent), task, position, source], value }] : [],
       );
     });
+  }
+
+  #addForeignChannels(): void {
+    const records = [...this.records.values()].sort((a, b) => compareText(a.rank, b.rank));
+    const deltas = new Set(
+      records.flatMap(({ id }) => Object.keys(this.metadata(id).counters_since_delta_snapshot ?? {})),
+    );
+    const samples = new Map<string, Ref>([...deltas].map((name) => [name, null]));
+    for (const [name, ref] of records.flatMap((record) => Object.entries(record.values))) {
+      // An empty array does not show whether the channel contains messages.
+      if (!samples.has(name) || !Array.isArray(ref) || ref.length > 1) samples.set(name, ref);
+    }
+    for (const [name, ref] of samples) {
+      if (this.#specs.has(name) || isTrigger(name)) continue;
+      const isStored = [...namesIn([ref], this.cells).keys()].every((each) => this.cells.has(each));
+      this.#specs.set(name, foreignChannel(isStored ? this.#join(ref) : undefined, deltas.has(name)));
+      this.foreign.push(name);
+    }
   }
 
   /** With `durability: "exit"` and a new input, which drops the tasks of the parent. */

@@ -2,6 +2,7 @@
 import { same } from "../../equality.js";
 import { originOf, type Stored } from "../threads/layout.js";
 import type { Ancestry, Update } from "./ancestry.js";
+import { isSettled, noReducer } from "./foreign.js";
 import { type Channel, isKind, valueOf } from "./graph.js";
 import { Branch, hasUniqueIds, joinMessages, replayedMessages } from "./messages.js";
 import { derivedUpdates, explains, NotReplayable, updated } from "./updates.js";
@@ -14,8 +15,9 @@ export interface Side {
   steps: Stored[];
 }
 
-export function hasReducer(channel: Channel): boolean {
-  return !isKind(channel, "LastValue", "AnyValue");
+/** Whether the channel is known to have no reducer. */
+export function isPlain(channel: Channel): boolean {
+  return isKind(channel, "LastValue", "AnyValue");
 }
 
 /**
@@ -30,19 +32,25 @@ export function joinChannel(
   stateAt: (at: string) => Map<string, Channel>,
   isWinnerLast: boolean,
 ): [Channel, unknown[]] {
-  if (!other.steps.some((step) => ancestry.changes(step, name))) return [winner.channel, []];
-  if (!winner.steps.some((step) => ancestry.changes(step, name))) return [other.channel, []];
+  const changes = ({ steps }: Side): boolean => steps.some((step) => ancestry.changes(step, name));
+  if (isKind(winner.channel, "ForeignDelta") && [winner, other].some(changes)) throw new NotReplayable(noReducer);
+  if (!changes(other)) return [winner.channel, []];
+  if (!changes(winner)) return [other.channel, []];
   const values = [valueOf(winner.channel), valueOf(other.channel)];
-  if (!hasReducer(winner.channel)) {
+  const shared = ancestry.tips([...winner.ancestors].filter((at) => other.ancestors.has(at)));
+  const bases = (): unknown[] => shared.map((at) => valueOf(stateAt(at).get(name)!));
+  if (isKind(winner.channel, "Foreign")) {
+    if (isSettled(values[0], values[1], bases())) return [winner.channel, []];
+    throw new NotReplayable(noReducer);
+  }
+  if (isPlain(winner.channel)) {
     if (same(values[0], values[1])) return [winner.channel, []];
     throw new NotReplayable("both branches set it, and it has no reducer");
   }
   const isWinnerFirst = !isWinnerLast && beginning(ancestry, winner) <= beginning(ancestry, other);
   if (areMessages(winner, other)) {
-    const shared = [...winner.ancestors].filter((at) => other.ancestors.has(at));
-    const bases = ancestry.tips(shared).map((at) => valueOf(stateAt(at).get(name)!));
     const branchOf = (side: Side): Branch => new Branch(ancestry, name, valueOf(side.channel), side.steps);
-    const [messages, lost] = joinMessages(bases, branchOf(winner), branchOf(other), isWinnerFirst, isWinnerLast);
+    const [messages, lost] = joinMessages(bases(), branchOf(winner), branchOf(other), isWinnerFirst, isWinnerLast);
     return [withMessages(winner.channel, messages), lost];
   }
   const [first, second] = isWinnerFirst ? [winner, other] : [other, winner];
@@ -58,7 +66,8 @@ export function joinChannel(
 export function replayed(ancestry: Ancestry, name: string, side: Side, onto: Side): Channel {
   const steps = side.steps.filter((step) => ancestry.changes(step, name));
   if (!steps.length) return onto.channel;
-  if (!hasReducer(side.channel)) return ancestry.channels(steps.reduce((a, b) => (a.rank > b.rank ? a : b)).id)[name]!;
+  if (isKind(side.channel, "Foreign", "ForeignDelta")) throw new NotReplayable(noReducer);
+  if (isPlain(side.channel)) return ancestry.channels(steps.reduce((a, b) => (a.rank > b.rank ? a : b)).id)[name]!;
   if (!areMessages(side, onto)) return replay(ancestry, name, side, onto);
   const messages = replayedMessages(ancestry, name, steps, valueOf(onto.channel), valueOf(side.channel));
   return withMessages(onto.channel, messages);

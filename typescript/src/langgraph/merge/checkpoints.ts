@@ -16,12 +16,11 @@ export interface NewState {
   head: Pending;
   /** Whether the checkpoint has the same tasks, task results and interrupts as `head`. */
   keepsTasks: boolean;
-  createsRight?: boolean;
 }
 
 /** Writes a copy of `head` with this state, and returns its ID. */
 export async function writeState(saver: RejoinSaver, ancestry: Ancestry, given: NewState): Promise<string> {
-  const { parents, state, head, keepsTasks, createsRight = false } = given;
+  const { parents, state, head, keepsTasks } = given;
   const { thread, namespace } = ancestry;
   const stepOf = (at: string): number => ancestry.metadata(at).step ?? -1;
   // Task IDs depend on the checkpoint's origin and step.
@@ -61,6 +60,6 @@ export async function writeState(saver: RejoinSaver, ancestry: Ancestry, given: 
     ...(before.delta_writes_versioned === true && { delta_writes_versioned: true }),
     ...(parents.length > 1 && { merged: parents }),
   };
-  await saver.writer.put(thread, { namespace, parents, checkpoint, metadata, changed, createsRight });
+  await saver.writer.put(thread, { namespace, parents, checkpoint, metadata, changed, createsRight: true });
   return id;
 }

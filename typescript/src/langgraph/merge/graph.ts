@@ -7,6 +7,11 @@ import { RejoinSaver } from "../saver.js";
 export type Channel = BaseChannel;
 
 export interface Graph {
+  /** Set if the saver has inferred the graph from a thread. It has no state channel and no subgraph. */
+  readonly isStandIn?: true;
+  readonly name?: string | undefined;
+  readonly interruptBefore?: "*" | readonly PropertyKey[] | undefined;
+  readonly interruptAfter?: "*" | readonly PropertyKey[] | undefined;
   readonly checkpointer?: unknown;
   readonly config?: RunnableConfig;
   readonly channels: object;

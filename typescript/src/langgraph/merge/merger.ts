@@ -77,11 +77,11 @@ export class Merger {
   }
 
   /** Closes the open tool calls in the state that outlives a run, which excludes that of single calls. */
-  async closeCalls(answered: Set<unknown>, createsRight: boolean): Promise<void> {
+  async closeCalls(answered: Set<unknown>, text: () => Promise<string>): Promise<void> {
     for (const [name, at] of (await this.#reader.endKeys(this.thread, "")).map(partsOf)) {
       if (isSingleCall(name) || !(await this.#reader.find(this.thread, name, at))) continue;
       const namespace = await this.#namespace(name);
-      if (namespace.graph) await namespace.closeCalls(at, answered, createsRight);
+      if (namespace.graph) await namespace.closeCalls(at, answered, text);
     }
   }
 
@@ -134,6 +134,7 @@ export class Merger {
     const subgraph = await this.#namespace(name);
     const isRunning = (at: string): boolean => this.#isRunning(subgraph.ancestry.metadata(at));
     const isNeeded = !isSingleCall(name) || ids.some(isRunning);
+    if (isNeeded && this.graph.isStandIn) return; // the saver refuses the run if it calls this subgraph
     if (isNeeded && subgraph.graph) {
       await subgraph.join(
         ids,

@@ -5,12 +5,13 @@ import { configOf, originOf } from "../threads/layout.js";
 import type { Ancestry } from "./ancestry.js";
 import { type State, writeState } from "./checkpoints.js";
 import { Edits } from "./edits.js";
+import { noReducer } from "./foreign.js";
 import { type Graph, saverOf, valueOf } from "./graph.js";
 import { byId, hasUniqueIds, rebased } from "./messages.js";
 import { openInterrupts, type Pending, pendingAt } from "./pending.js";
-import type { Merged } from "./report.js";
+import { type Merged, unmerged } from "./report.js";
 import { stateAt, States } from "./states.js";
-import { answeredBy, isConversation, Results, textField } from "./tool-calls.js";
+import { answeredBy, isConversation, Results, textField, unknownText } from "./tool-calls.js";
 
 /** Adds its findings to `report`. `graph` is undefined if LangGraph cannot discover the subgraph. */
 export class Namespace {
@@ -48,6 +49,7 @@ export class Namespace {
     this.waiting = current.filter((end) => canContinue(end) && mayWait(end)).sort((a, b) => priority(b) - priority(a));
     const head = this.waiting[0] ?? current[0] ?? ends[0]!;
     const state = states.joined([head.id, ...ids.filter((at) => at !== head.id)], this.waiting.length > 0);
+    if (this.root.isStandIn) this.#checkWithoutGraph();
     this.#pair(state, results, this.waiting.length ? ancestry.values(head.id) : {});
     const keepsTasks = this.waiting.length > 0 && head.nodes.length > 0;
     const merged = await writeState(saverOf(this.root), ancestry, { parents: ids, state, head, keepsTasks });
@@ -61,18 +63,13 @@ export class Namespace {
   }
 
   /** Gives each open tool call of a paused checkpoint a result, unless one of them is `answered`. */
-  async closeCalls(at: string, answered: Set<unknown>, createsRight: boolean): Promise<void> {
+  async closeCalls(at: string, answered: Set<unknown>, text: () => Promise<string>): Promise<void> {
     const head = await pendingAt(this.root, this.ancestry, at);
     if (!head.nodes.length || head.calls.some((call) => answered.has(call.id))) return;
     const state = stateAt(this.graph, this.ancestry, at);
-    if (!this.#pair(state, new Results(this.ancestry, [at], []), {})) return;
-    await writeState(saverOf(this.root), this.ancestry, {
-      parents: [at],
-      state,
-      head,
-      keepsTasks: false,
-      createsRight,
-    });
+    const results = new Results(this.ancestry, [at], []);
+    if (!this.#pair(state, results, {}, head.calls.length ? await text() : unknownText)) return;
+    await writeState(saverOf(this.root), this.ancestry, { parents: [at], state, head, keepsTasks: false });
   }
 
   /**
@@ -153,13 +150,20 @@ export class Namespace {
     return configOf(this.ancestry.thread, this.ancestry.namespace, at);
   }
 
+  /** Throws `UnmergedBranches` if the real graph might merge differently. */
+  #checkWithoutGraph(): void {
+    const { channel } = this.report.unjoined.find(({ reason }) => reason === noReducer) ?? {};
+    if (channel) throw unmerged(this.ancestry.thread, `merging ${JSON.stringify(channel)} needs its reducer`);
+    if (this.waiting.length > 1) throw unmerged(this.ancestry.thread, "several of them are unfinished");
+  }
+
   /** Repairs the conversations in `state`, and returns whether any has changed. */
-  #pair(state: State, results: Results, paused: Record<string, unknown>): boolean {
+  #pair(state: State, results: Results, paused: Record<string, unknown>, text?: string): boolean {
     let hasChanged = false;
     for (const [name, channel] of state) {
       const messages = valueOf(channel);
       if (!isConversation(name, messages)) continue;
-      const [paired, orphans] = results.paired(name, messages, paused[name] as unknown[] | undefined);
+      const [paired, orphans] = results.paired(name, messages, paused[name] as unknown[] | undefined, text);
       this.#keptResults.push(...paired.filter(answeredBy));
       for (const { message, at } of orphans)
         this.lose(name, message, "another branch removed the call of this result", at);

@@ -2,7 +2,7 @@
 import { same } from "../../equality.js";
 import { compareText } from "../threads/layout.js";
 import type { Ancestry } from "./ancestry.js";
-import { hasReducer, joinChannel, replayed } from "./channels.js";
+import { isPlain, joinChannel, replayed } from "./channels.js";
 import type { State } from "./checkpoints.js";
 import { Edits, type Replaced } from "./edits.js";
 import { type Graph, stateChannels, valueOf } from "./graph.js";
@@ -12,7 +12,7 @@ type Lose = (channel: string, value: unknown, reason: string, at: string) => voi
 
 export function stateAt(graph: Graph | undefined, ancestry: Ancestry, at: string | undefined): State {
   const channels = ancestry.channels(at);
-  return new Map((graph ? stateChannels(graph) : []).map((name) => [name, channels[name]!]));
+  return new Map((graph ? [...stateChannels(graph), ...ancestry.foreign] : []).map((name) => [name, channels[name]!]));
 }
 
 /** The states in the history of `ends`. It passes what it cannot join to `lose`. */
@@ -45,7 +45,7 @@ export class States {
     const state = new Map(this.#current(ids[0]!));
     // An approval applies to the values that it was requested for.
     for (const [name, channel] of isWaiting ? stateAt(graph, ancestry, ids[0]) : []) {
-      if (!hasReducer(channel)) state.set(name, channel);
+      if (isPlain(channel)) state.set(name, channel);
     }
     for (let count = 1; count < ids.length; count++) {
       this.#join(state, ids.slice(0, count), ids[count]!, isWaiting, this.lose);
@@ -61,10 +61,10 @@ export class States {
     for (const [name, other] of this.#current(end)) {
       const channel = state.get(name)!;
       const isEqual = same(valueOf(channel), valueOf(other));
-      if (isEqual && (!hasReducer(channel) || !ourSteps || !theirSteps)) continue;
+      if (isEqual && (isPlain(channel) || !ourSteps || !theirSteps)) continue;
       try {
         if (!ourSteps || !theirSteps) throw new NotReplayable("checkpoints since the fork have been deleted");
-        if (isWaiting && theirs.has(joined[0]!) && !hasReducer(channel) && channel.isAvailable()) {
+        if (isWaiting && theirs.has(joined[0]!) && isPlain(channel) && channel.isAvailable()) {
           throw new NotReplayable("a resumed branch keeps the value that it paused with");
         }
         const winner = { channel, ancestors: ours, steps: ourSteps };

@@ -5,11 +5,21 @@
 import { BaseMessage, ToolMessage } from "@langchain/core/messages";
 import { NotFound } from "../../errors.js";
 import { same } from "../../equality.js";
+import { isPlainObject } from "../../json.js";
 import { compareText } from "../threads/layout.js";
 import type { Ancestry } from "./ancestry.js";
 import { listed } from "./updates.js";
 
-const placeholderText = "No result was recorded for this tool call: the conversation continued before it completed.";
+export const unknownText: string =
+  "The outcome of this call is unknown: it may have taken effect. Do not repeat it; tell the user that it needs to " +
+  "be checked.";
+export const cancelledText = "This call was waiting for approval when the conversation continued, and was cancelled.";
+const placeholderTexts: unknown[] = [
+  unknownText,
+  cancelledText,
+  // Threads of 0.3.0 contain this one.
+  "No result was recorded for this tool call: the conversation continued before it completed.",
+];
 
 export interface Call {
   /** Unique for the other three fields together. */
@@ -26,9 +36,12 @@ export interface Result {
   at: string;
 }
 
-interface Request {
+/** A tool call as the model made it. In OpenAI's format, it has `function` in place of `name` and `args`. */
+export interface ToolRequest {
   id: string;
   name?: string;
+  args?: Record<string, unknown>;
+  function?: { name: string; arguments: string };
 }
 
 function field(message: unknown, name: string): unknown {
@@ -52,11 +65,11 @@ export function isConversation(channel: string, value: unknown): value is unknow
 }
 
 function isPlaceholder(message: unknown): boolean {
-  return field(message, "content") === placeholderText;
+  return placeholderTexts.includes(field(message, "content"));
 }
 
-function requestsOf(message: unknown, kind = "tool_calls"): Request[] {
-  return listed(field(message, kind)).filter((each): each is Request => textField(each, "id") !== undefined);
+function requestsOf(message: unknown, kind = "tool_calls"): ToolRequest[] {
+  return listed(field(message, kind)).filter((each): each is ToolRequest => textField(each, "id") !== undefined);
 }
 
 /** Yields each message, the calls that it makes, and the nearest call that it answers. */
@@ -88,6 +101,22 @@ export function openCalls(channel: string, messages: unknown[]): Call[] {
     else open = calls.filter((call) => requestsOf(message).some((request) => request.id === call.id));
   }
   return open;
+}
+
+/** The unanswered tool calls in a state. */
+export function openRequests(values: unknown): ToolRequest[] {
+  return Object.entries(isPlainObject(values) ? values : {}).flatMap(([channel, value]) => {
+    if (!isConversation(channel, value)) return [];
+    const open = openCalls(channel, value);
+    const requests = requestsOf(value.findLast((message) => !answeredBy(message)));
+    return requests.filter(({ id }) => open.some((call) => call.id === id));
+  });
+}
+
+/** The IDs of the calls that the messages at the end of a list, or a single one, answer. */
+export function lastResults(value: unknown): string[] {
+  const messages = listed(value);
+  return messages.slice(messages.findLastIndex((each) => !answeredBy(each)) + 1).map((each) => answeredBy(each)!);
 }
 
 /** The distinct results that some checkpoints have for each call. */
@@ -135,8 +164,14 @@ export class Results {
   /**
    * Returns the messages with one result directly after each call, and the orphaned results. `paused` is the
    * conversation of a branch that continues. If it ends in unanswered calls, these move to the end and stay unanswered.
+   * Any other call without a result gets `text`.
    */
-  paired(channel: string, messages: unknown[], paused: unknown[] = []): [unknown[], Result[]] {
+  paired(
+    channel: string,
+    messages: unknown[],
+    paused: unknown[] = [],
+    text: string = unknownText,
+  ): [unknown[], Result[]] {
     const [pending] = openCalls(channel, paused);
     const others: [unknown, Call[]][] = [];
     const answers = new Map<string, { call: Call; position: number; messages: unknown[] }>();
@@ -156,7 +191,7 @@ export class Results {
         const candidates = [...shown, ...this.of(call).map((each) => each.message)];
         answers.delete(call.key);
         candidates.sort((a, b) => compareText(rankOf(a, shown), rankOf(b, shown)));
-        paired.push(...(candidates.length ? candidates.slice(0, 1) : placeholders(message, call)));
+        paired.push(...(candidates.length ? candidates.slice(0, 1) : placeholders(message, call, text)));
       }
     }
     if (pending) paired.push(...paused.slice(paused.findLastIndex((message) => !answeredBy(message))));
@@ -204,10 +239,10 @@ function rankOf(result: unknown, shown: unknown[]): string {
 }
 
 /** The ID is deterministic, so concurrent merges produce the same message. */
-function placeholders(message: unknown, call: Call): unknown[] {
+function placeholders(message: unknown, call: Call, text: string): unknown[] {
   const request = requestsOf(message).find((each) => each.id === call.id);
   if (!request) return [];
-  const fields = { content: placeholderText, tool_call_id: call.id };
+  const fields = { content: text, tool_call_id: call.id };
   if (!BaseMessage.isInstance(message)) return [{ role: "tool", ...fields }];
   return [
     new ToolMessage({ ...fields, name: request.name, status: "error", id: message.id && `${message.id}:${call.id}` }),

@@ -15,6 +15,7 @@ import { OffloadingSpace, type OffloadOptions } from "../../offloading.js";
 import { batches } from "../../operations.js";
 import type { Space } from "../../space.js";
 import { compareText } from "../threads/layout.js";
+import { eraseItems } from "./erasing.js";
 import { itemOf, namespaceOf, pathOf, renewing, root, type StoredItem, writing } from "./items.js";
 import { fits, textsAt } from "./matching.js";
 import { type Found, StoreSearch } from "./searching.js";
@@ -79,6 +80,11 @@ export class RejoinStore extends BaseStore {
     for (const batch of batches(renewals)) await this.#space.apply(batch, { wait: "applied", idempotent: true });
     if (writes.length) await this.#space.apply(writes);
     return results as OperationResults<Op>;
+  }
+
+  /** Destroys the items whose namespace and key begin with these labels, and their history. */
+  erase(prefix: string[]): Promise<void> {
+    return eraseItems(this.#space, prefix);
   }
 
   async #writes(puts: PutOperation[]): Promise<Operation[]> {

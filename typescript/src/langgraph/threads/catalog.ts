@@ -11,10 +11,11 @@ import { compareText, parseRecord, Paths, root, still, type Stored } from "./lay
 import type { Reader } from "./reader.js";
 
 // Other versions of this package use these indexes too: a new definition needs a new name.
-const indexes: Record<"labels" | "summaries" | "stamps", IndexDefinition> = {
+const indexes: Record<"labels" | "summaries" | "stamps" | "leases", IndexDefinition> = {
   labels: { path: `${root}/*/labels/*`, fields: { rank: "/rank", id: "/id", metadata: "/metadata/**" } },
   summaries: { path: `${root}/*/summary`, fields: { updated: "/updated", metadata: "/metadata/**" } },
   stamps: { path: `${root}/*/stamp`, fields: { born: "/born" } },
+  leases: { path: `${root}/*/resumes/*`, fields: { lease: "/lease" } },
 };
 const threadsPerSearch = 200;
 const warnings = new Set<string>();

@@ -1,6 +1,6 @@
 // Group commit: the writes of a thread that are ready at the same time share one request and one fsync.
 import type { Operation } from "../../data/ref.js";
-import { Conflict } from "../../errors.js";
+import { Conflict, OutcomeUnknown } from "../../errors.js";
 import { randomId } from "../../json.js";
 import { assign, batches, unlessExists } from "../../operations.js";
 import type { Known } from "./cache.js";
@@ -13,6 +13,8 @@ const batchBytes = 1 << 19; // other clients wait while the node works on a requ
 export interface Change {
   operations: Operation[];
   isOnce?: boolean;
+  /** Operations that are harmless to repeat, for the case that the outcome of the others is unknown. */
+  fallback?: (() => Operation[]) | undefined;
   committed?: () => void;
 }
 
@@ -83,17 +85,23 @@ export class Commits {
     for (const group of groups) {
       const last = group === groups.at(-1) ? changes : undefined;
       const born = `${paths.stamp}/multi_register:born`;
-      const operations = [
-        ...group.map(([name, cell]) => assign(paths.value(name), cell)),
-        ...(last?.flatMap((change) => change.operations) ?? []),
-        ...(known.isBorn ? [] : [unlessExists(born, assign(born, known.stamp.born![0]!))]),
-        ...this.expiry(known),
-      ];
+      const send = (own: Operation[], idempotent: boolean) => {
+        const operations = [
+          ...group.map(([name, cell]) => assign(paths.value(name), cell)),
+          ...own,
+          ...(known.isBorn ? [] : [unlessExists(born, assign(born, known.stamp.born![0]!))]),
+          ...this.expiry(known),
+        ];
+        const conditions = known.isBorn ? [{ path: paths.stamp, equals: known.stamp }] : [];
+        return space.apply(operations, { if: conditions, wait: last ? undefined : "applied", idempotent });
+      };
       try {
-        await space.apply(operations, {
-          if: known.isBorn ? [{ path: paths.stamp, equals: known.stamp }] : [],
-          wait: last ? undefined : "applied",
-          idempotent: !last?.some((change) => change.isOnce),
+        const own = last?.flatMap((change) => change.operations) ?? [];
+        await send(own, !last?.some((change) => change.isOnce)).catch((error: unknown) => {
+          if (!(error instanceof OutcomeUnknown) || last?.some((each) => each.isOnce && !each.fallback)) throw error;
+          if (!last?.some((change) => change.fallback)) throw error;
+          const repeatable = last.flatMap((change) => change.fallback?.() ?? change.operations);
+          return send(repeatable, true);
         });
       } catch (error) {
         if (error instanceof Conflict) return false;

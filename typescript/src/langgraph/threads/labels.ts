@@ -2,12 +2,12 @@
 import type { Operation } from "../../data/ref.js";
 import { invalid } from "../../errors.js";
 import { prefix } from "../../offloading.js";
-import { assign, when } from "../../operations.js";
+import { assign, remove, when } from "../../operations.js";
 import { keyOf, type Paths, type Stored } from "./layout.js";
 
 const keyCharactersMax = 200;
 const valueCharactersMax = 1024;
-const ofOneCheckpoint = new Set(["source", "step", "checkpoint_id", "checkpoint_ns"]);
+const ofOneCheckpoint = new Set(["source", "step", "parents", "checkpoint_id", "checkpoint_ns"]);
 const ofLangGraph = new Set(["thread_id", "ls_integration", "delta_writes_versioned"]);
 
 export type Indexed = Record<string, string | number | boolean>;
@@ -24,13 +24,11 @@ export class Labels {
   }
 
   indexed(metadata: object | undefined): Indexed {
-    const entries = Object.entries(metadata ?? {}).filter(([key]) => (this.#keys?.has(key) ?? true) && isName(key));
-    return Object.fromEntries(entries.filter(([, value]) => isScalar(value)));
+    return Object.fromEntries(givenIn(metadata).filter(([key, value]) => this.mayIndex(key) && isScalar(value)));
   }
 
   ofThread(metadata: object | undefined): Indexed {
-    const entries = Object.entries(this.indexed(metadata));
-    return Object.fromEntries(entries.filter(([key]) => !ofOneCheckpoint.has(key) && !ofLangGraph.has(key)));
+    return Object.fromEntries(Object.entries(this.indexed(metadata)).filter(([key]) => isOfThread(key)));
   }
 
   label({ id, rank }: Stored, metadata: object | undefined): string {
@@ -43,8 +41,17 @@ export class Labels {
     const updated = `${String(checkpoint.ts).slice(0, 64)} ${tieBreaker}`;
     return {
       updated: former && former.updated > updated ? former.updated : updated,
-      metadata: this.ofThread({ ...former?.metadata, ...metadata }),
+      metadata: this.ofThread({ ...former?.metadata, ...Object.fromEntries(givenIn(metadata)) }),
     };
+  }
+
+  /** A key leaves the summary when its value is not indexed. */
+  summarizing(thread: string, paths: Paths, record: Stored, metadata: object): Operation[] {
+    const unset = givenIn(metadata).filter(([key, value]) => this.mayIndex(key) && isOfThread(key) && !isScalar(value));
+    return [
+      ...unset.map(([key]) => remove(paths.summaryKey(key))),
+      { op: "import", path: paths.summary, json: this.summary(thread, record, metadata), remove_missing: false },
+    ];
   }
 
   /** A nested operation is never offloaded to an attachment, where the index could not read it. */
@@ -53,6 +60,18 @@ export class Labels {
     const label = assign(paths.label(key), this.label(record, metadata));
     return when({ path: paths.checkpoint(key), as: "type", exists: true }, label);
   }
+
+  mayIndex(key: string): boolean {
+    return (this.#keys?.has(key) ?? true) && isName(key);
+  }
+}
+
+function givenIn(metadata: object | undefined): [string, Indexed[string]][] {
+  return Object.entries((metadata ?? {}) as Indexed).filter(([, value]) => value !== undefined);
+}
+
+function isOfThread(key: string): boolean {
+  return !ofOneCheckpoint.has(key) && !ofLangGraph.has(key);
 }
 
 function isName(key: string): boolean {

@@ -109,6 +109,10 @@ export class Paths {
     return `${this.labels}/register:${escape(key)}`;
   }
 
+  summaryKey(key: string): string {
+    return `${this.summary}/metadata/register:${escape(key)}`;
+  }
+
   value(name: string): string {
     return `${this.values}/register:${name}`;
   }

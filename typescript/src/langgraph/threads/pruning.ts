@@ -165,7 +165,7 @@ async function removeAll(space: Space, paths: Paths, places: string[], condition
 }
 
 /** Waits until the members have this node's writes, and this node has theirs. Returns the members that failed. */
-async function catchUp(space: Space): Promise<string[]> {
+export async function catchUp(space: Space, outcome = "nothing was pruned"): Promise<string[]> {
   const { all_members: members } = await space.client.call("members", {});
   const absent = members.filter(({ life }) => life === "dead" || life === "suspected");
   if (absent.length) return absent.map((member) => member.name);
@@ -174,7 +174,7 @@ async function catchUp(space: Space): Promise<string[]> {
     const { name, spaces } = await space.client.statusPage({ prefix: space.name, limit: 1 });
     if (name === (node ??= name)) return spaces.find((each) => each.name === space.name)!;
     const advice = "connect to one node's own URL instead of a load balancer";
-    throw new Unavailable("unavailable", `nothing was pruned, because the requests reached different nodes; ${advice}`);
+    throw new Unavailable("unavailable", `${outcome}, because the requests reached different nodes; ${advice}`);
   };
   await space.token(); // opens it after a restart
   const here = await status();
@@ -201,6 +201,6 @@ async function catchUp(space: Space): Promise<string[]> {
     return (await space.call("wait_members", { timeout_ms: membersTimeoutMs })).absent;
   } catch (error) {
     if (!hasCode(error, "invalid_argument")) throw error;
-    throw new Unavailable("unavailable", "nothing was pruned, because this node is not a member; prune on a member");
+    throw new Unavailable("unavailable", `${outcome}, because this node is not a member; connect to a member`);
   }
 }

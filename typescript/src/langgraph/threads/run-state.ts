@@ -1,7 +1,8 @@
 // What the saver remembers of one run. It travels in the run's config.
 import type { RunnableConfig } from "@langchain/core/runnables";
 import { randomId } from "../../json.js";
-import type { Gate } from "../gate.js";
+import type { Gate } from "../runs/gate.js";
+import type { Lease } from "../runs/lease.js";
 import type { Known } from "./cache.js";
 import { configurableOf } from "./layout.js";
 import type { Found, Reader } from "./reader.js";
@@ -14,6 +15,8 @@ export class RunState {
   /** The pinned checkpoint, until LangGraph has asked for it. */
   found: Found | undefined;
   gate: Gate | undefined;
+  /** False if `autoMerge` has prepared the run, or its config names a checkpoint. */
+  needsMerge = true;
   /** The root checkpoint that the run has loaded or written last. */
   last: string | undefined;
   /** The writer of the run's checkpoints and entries. Overlapping runs may share a saver. */
@@ -25,7 +28,7 @@ export class RunState {
 
   constructor(
     readonly thread: string,
-    readonly createsRights = false,
+    readonly lease?: Lease | undefined,
   ) {}
 
   note(known: Known, id: string): void {

@@ -22,7 +22,7 @@ export interface ThreadSummary {
   threadId: string;
   /** The time of its last checkpoint, in ISO 8601. */
   updatedAt: string;
-  /** The last value that a run gave to each indexed key. */
+  /** The last value that a run gave to each key, if that value is indexed. */
   metadata: Record<string, string | number | boolean>;
 }
 

@@ -25,6 +25,7 @@ export interface NewCheckpoint {
   left?: string[];
   /** The keys of ends that the checkpoint replaces in addition to its parents. */
   abandoned?: string[];
+  /** Applies to a root checkpoint that is not a merge. */
   createsRight: boolean;
   /** The metadata of the run, which only the thread's summary keeps. */
   runMetadata?: object | undefined;
@@ -65,7 +66,7 @@ export class Writer {
           });
           const operations = [push(known.paths, key, JSON.stringify(entry))];
           if (isRerun(entry, known.parents.get(key) ?? noParent)) operations.push(assign(known.paths.rerun(key), true));
-          return { operations };
+          return { operations, committed: () => run?.lease?.noteResults(writes.map(([, value]) => value)) };
         },
     );
     return this.commits.add(this.reader, thread, prepared);
@@ -115,21 +116,29 @@ export class Writer {
       const isCopy = !run && "source" in given.metadata && given.metadata.source === "fork";
       const original = isCopy ? known.originalOf(record) : undefined;
       if (original) [record.writer, record.saw] = [original.writer, original.saw];
+      const createsRight = given.createsRight && !namespace && parents.length < 2;
+      const lease = createsRight ? run?.lease : undefined;
+      lease?.noteResults(Object.values(values));
+      const [right, held] = lease?.rightOf(record) ?? [[rightCreation(known.paths, id)]];
+      const operations = (creation?: Operation[]) => this.#operations(thread, known.paths, record, given, creation);
       return {
-        operations: this.#operations(thread, known.paths, record, given),
-        isOnce: given.createsRight,
+        operations: operations(createsRight ? right : undefined),
+        isOnce: createsRight,
+        // Two nodes must not both create the right. An unguarded run fails over without it.
+        fallback: createsRight && !lease ? () => operations([]) : undefined,
         committed: () => {
           known.note({ record, entries: [] });
           run?.loaded.delete(parentKey);
           run?.loaded.set(keyOf(namespace, id), []);
           if (!namespace) run?.note(known, id);
+          if (lease) lease.held = held;
         },
       };
     };
   }
 
-  #operations(thread: string, paths: Paths, record: Stored, given: NewCheckpoint): Operation[] {
-    const { abandoned = [], createsRight, metadata, runMetadata } = given;
+  #operations(thread: string, paths: Paths, record: Stored, given: NewCheckpoint, right?: Operation[]): Operation[] {
+    const { abandoned = [], metadata, runMetadata } = given;
     const key = keyOf(record.namespace, record.id);
     const parents = record.parents.map((parent) => keyOf(record.namespace, parent));
     const former = [...parents, ...abandoned];
@@ -137,13 +146,11 @@ export class Writer {
     if (parents.length > 1) {
       const mark: Entry = { writer: this.name, task: mergeTask, taskPath: "", writes: [] };
       first.push(...parents.map((parent) => push(paths, parent, JSON.stringify(mark))));
-    } else if (createsRight && !record.namespace) {
-      first.push(...former.map((end) => remove(paths.resume(partsOf(end)[1]))), rightCreation(paths, record.id));
+    } else if (right) {
+      first.push(...former.map((end) => remove(paths.resume(partsOf(end)[1]))), ...right);
     }
-    if (!record.namespace) {
-      const summary = this.labels.summary(thread, record, { ...runMetadata, ...metadata });
-      first.push({ op: "import", path: paths.summary, json: summary, remove_missing: false });
-    }
+    if (!record.namespace)
+      first.push(...this.labels.summarizing(thread, paths, record, { ...runMetadata, ...metadata }));
     return [
       unlessExists(paths.checkpoint(key), ...first),
       assign(paths.checkpoint(key), JSON.stringify(record)),

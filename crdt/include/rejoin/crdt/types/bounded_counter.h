@@ -23,9 +23,8 @@
 // what was asked once. A request names one holder, and nobody else answers it. Asking again, when
 // there is no answer, names another holder in its place. An answer to the former request that was
 // under way then arrives as well: the asker holds more than it asked for, and nothing is lost. To
-// ask the same holder for the same amount once more writes nothing. A node can be told to answer
-// by itself, and to ask until rights come or a deadline: Space::answer_requests() and
-// Space::decrement_or_ask() (rejoin/node/node.h).
+// ask the same holder for the same amount once more writes nothing. A node answers by itself, and
+// Space::decrement_or_ask() asks until rights come or a deadline (rejoin/api/space.h).
 //
 // Removal. Removing the counter, or a map above it, takes away the rights and the bound that the
 // remover saw. What others wrote meanwhile stays: increases and transfers count, and of decreases
@@ -98,6 +97,8 @@ class BoundedCounterView : public View {
   std::vector<RightsRequest> all_requests() const;
   // This replica's own open request. O(1).
   std::optional<RightsRequest> own_request() const;
+  // The error of a decrement by more than rights_here().
+  Error refusal(std::int64_t amount) const;
 
  protected:
   std::uint32_t child(Type type, const ReplicaId& replica) const;
@@ -138,8 +139,8 @@ class BoundedCounterRef : public BoundedCounterView {
   // Answers the requests to this replica, the oldest first: transfers what was asked for, or as
   // much as there is beyond `keep`, and takes the request away. Stops when nothing can be spared;
   // requests without an answer stay open. Gives what was transferred in all. `invalid_argument`
-  // when `keep` is negative. O(holders log holders).
-  Result<std::int64_t> answer(std::int64_t keep = 0);
+  // when `keep` is negative. With `asker`, only its request is answered. O(holders log holders).
+  Result<std::int64_t> answer(std::int64_t keep = 0, std::optional<ReplicaId> asker = {});
   // Takes all rights of a replica that is gone for good, and returns their number. This breaks the
   // bound if the holder has used any that this replica does not know of, or if another replica
   // reclaims them concurrently. `invalid_argument` for one of this replica's own ids.
@@ -148,7 +149,6 @@ class BoundedCounterRef : public BoundedCounterView {
  private:
   Status check_amount(std::int64_t amount, std::uint32_t at) const;
   Status check_asked_for(std::int64_t amount, std::uint32_t at) const;
-  Status check_rights(std::int64_t amount, std::uint32_t at) const;
   Status gather(std::int64_t amount, std::uint32_t at);
   Status take_over(const RightsHolder& holder, std::uint32_t at);
 };

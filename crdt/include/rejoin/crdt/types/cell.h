@@ -52,6 +52,7 @@ class CellHandle {
   friend class Transaction;
   Path path_;
   NodeRef node_;
+  Type viewed_type_ = {};
 };
 
 // A handle whose path must end in a counter.
@@ -60,12 +61,20 @@ class CounterHandle : public CellHandle {
   using CellHandle::CellHandle;
 };
 
-// Base of read-only views. Valid until the document changes; reading what does not exist gives the
-// type's empty value.
+// What a write does with a value of another type under its name.
+enum class WriteIntent : std::uint8_t {
+  edit,    // it fails with `wrong_type`, unless that value is a placeholder such as null
+  add,     // the same, but it adds to any number
+  assign,  // it replaces the value
+};
+
+// Base of read-only views. Valid until the document changes. If the name is vacant or holds another
+// type, a view reads its type's empty value.
 class View {
  public:
   View() = default;
-  View(StorePointer store, NodeRef node) : store_(store), node_(node) {}
+  // Without a type, it views that very cell, whatever else its name holds.
+  View(StorePointer store, NodeRef node, Type type = {}) : store_(store), node_(node), type_(type) {}
   // True when the cell holds something: a register that was written, a set that has a member, a map
   // with anything below it.
   bool exists() const;
@@ -79,18 +88,22 @@ class View {
   // The cell's index in the store, NodeRef::none when nothing is there.
   std::uint32_t index() const;
   // The same for a reference of an open transaction, if a write there keeps the limits.
-  Result<std::uint32_t> writable() const;
+  Result<std::uint32_t> writable(WriteIntent intent = WriteIntent::edit) const;
   // The same for writes that may wait (Store::settle).
-  Result<std::uint32_t> writable_sequence() const;
+  Result<std::uint32_t> writable_sequence(WriteIntent intent = WriteIntent::edit) const;
   // Makes the container exist although nothing is in it.
   Status create_container();
   // The number of elements, with those of writes that wait.
   std::size_t sequence_size() const;
   // Aborts unless this is a reference of an open transaction.
   void require_transaction() const;
+  bool is_by_name() const { return type_ != Type{}; }
+  // For a view of something below this one.
+  Type inherit(Type type) const { return is_by_name() ? type : Type{}; }
 
   StorePointer store_;
   NodeRef node_;
+  Type type_ = {};
 };
 
 }  // namespace rejoin

@@ -22,7 +22,7 @@ namespace rejoin {
 class CounterView : public View {
  public:
   using View::View;
-  // Saturates at the bounds of int64.
+  // Of any number under its name, rounded towards zero. Saturates at the bounds of int64.
   std::int64_t value() const;
 };
 
@@ -30,7 +30,8 @@ class CounterRef : public CounterView {
  public:
   using CounterView::CounterView;
   // `out_of_range` when this replica's own total would pass int64; nothing is written then. Adding
-  // 0 creates the counter if it does not exist, and is otherwise nothing.
+  // 0 creates the counter if it does not exist, and is otherwise nothing. It adds to any number under
+  // the name, also one that was assigned to a register.
   Status add(std::int64_t amount);
   // Makes it say `value`.
   Status set(std::int64_t value);

@@ -3,8 +3,8 @@
 //
 // Amounts are added as decimals, so 0.1 + 0.2 is 0.3 on every replica, in any order.
 //
-// It is a map of three integer counters, one for each of FixedDecimal::Parts. Every release can
-// store and replicate that. JSON shows such a map as a number.
+// It reads, and adds to, any number under its name. It is stored as a map of three integer
+// counters, one for each of FixedDecimal::Parts, but the name's type is `counter`.
 //
 //   FloatCounterRef(transaction.root().map("spend")).add(0.0125);
 #pragma once
@@ -27,7 +27,7 @@ class FloatCounterView {
 };
 
 // Writes return `out_of_range` and change nothing unless the magnitudes of the argument and of the
-// result are below 10^18. To remove the counter, remove its map.
+// result are below 10^18. To remove the counter, remove its name.
 class FloatCounterRef : public FloatCounterView {
  public:
   explicit FloatCounterRef(const MapRef& map) : FloatCounterView(map), parts_(map) {}
@@ -42,11 +42,5 @@ class FloatCounterRef : public FloatCounterView {
 
   MapRef parts_;
 };
-
-// Whether a map holds a float counter and nothing else.
-bool is_float_counter(const MapView& map);
-
-// The sum of an integer counter's increments, without the value that it was set to.
-std::int64_t increments_of(const CounterView& counter);
 
 }  // namespace rejoin

@@ -59,6 +59,8 @@ class ListView : public View {
   Result<std::size_t> index_of(const Cursor& cursor) const;
 
  protected:
+  // The position of an element in the sequence, which may also hold overruled elements.
+  std::size_t position_of(std::size_t index) const;
   Result<std::uint32_t> map_index(std::size_t index) const;
   Result<std::uint32_t> list_index(std::size_t index) const;
 };
@@ -68,11 +70,14 @@ class ListRef : public ListView {
   using ListView::ListView;
   // Makes the list exist although nothing is in it. It exists until removed, whatever goes on in
   // it.
-  Status create() { return create_container(); }
+  Status create();
   // Before the element now at `index`; `index` = size() appends. `out_of_range` beyond it.
   Status insert(std::size_t index, const Value& value);
   Status insert(std::size_t index, const std::vector<Value>& values);  // one run
   Status push(const Value& value);
+  // Replaces the element at `index`. If that is a value, the element keeps its identity, and the last
+  // of concurrent replacements wins. `out_of_range` beyond the end.
+  Status set(std::size_t index, const Value& value);
   // Inserts an empty map there, and gives it. `limit_exceeded` where a path would have more than
   // limits::path_depth_max steps. O(log size).
   Result<MapRef> insert_map(std::size_t index);
@@ -91,6 +96,8 @@ class ListRef : public ListView {
   Status remove(std::size_t index, std::size_t count = 1);
 
  private:
+  // Also removes the elements that a concurrent assignment has overruled.
+  Result<std::uint32_t> writable_list();
   // Where what is in the new element is to be written.
   Result<std::uint32_t> insert_container(std::size_t index, std::size_t steps);
 };

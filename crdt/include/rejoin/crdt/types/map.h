@@ -1,13 +1,18 @@
 // Maps: children by name. The root of every space is one.
 //
-// A child is named by its name and type together. Removing a child takes away everything below it
-// that the remover had seen; what others wrote below concurrently survives, and with it the path to
-// it (observed-remove).
+// A name has one value. Assigning to a register, flag or counter replaces a value of any type. Other
+// writes fail with `wrong_type` if the name holds another type, unless that is a placeholder such
+// as null. Of values with different types that were written concurrently, one wins (path.h), and
+// the next write removes the others; superseded.h lists them until then.
+//
+// Removing a child takes away everything below it that the remover had seen; what others wrote
+// below concurrently survives, and with it the path to it (observed-remove).
 //
 // Example: A removes the map "s1" while B adds a turn to "s1"/"turns". Afterwards both hold "s1"
 // with nothing but B's turn.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,10 +40,13 @@ struct Child {
 class MapView : public View {
  public:
   using View::View;
-  // Children that exist, by name and then type. O(children log children).
+  // Children that exist, by name. O(children log children).
   std::vector<Child> children() const;
   // The first `most` of those whose names begin with `prefix`. O(children).
   std::vector<Child> first_children(std::string_view prefix, std::size_t most) const;
+  // The type of the name's value; `counter` for any number that has increments. O(1).
+  std::optional<Type> type_of(std::string_view name) const;
+  // Whether a view of this type reads a value.
   bool contains(std::string_view name, Type type) const;
 
   // Views of a child; of an absent one: an empty view. O(1). The second argument, where there is
@@ -58,8 +66,13 @@ class MapView : public View {
   // followed by a node's properties or an element (asserted).
   MapView at(const Path& path) const;
 
+ protected:
+  // For the view of a child of the map at `index`.
+  Type child_type(std::uint32_t index, Type type, std::string_view name) const;
+
  private:
-  NodeRef find(Type type, std::string_view name) const;
+  template <class Kind>
+  Kind find(Type type, std::string_view name) const;
 };
 
 class MapRef : public MapView {
@@ -87,14 +100,18 @@ class MapRef : public MapView {
   // Makes this map exist although nothing is in it. It exists until removed, whatever goes on
   // below.
   Status create();
-  // Removes the child and everything below it that is visible here, as one effect. Nothing when the
-  // child does not exist.
+  // Removes the name's value and everything below it that is visible here. Nothing when there is
+  // none.
+  Status remove(std::string_view name);
+  // The same if the value has this type. If a superseded value has it, removes only that.
   Status remove(std::string_view name, Type type);
   // Removes everything below this map.
   Status clear();
 
  private:
-  NodeRef child(Type type, std::string_view name);
+  template <class Kind>
+  Kind child(Type type, std::string_view name);
+  Status remove_cell(std::string_view name, Type type);
 };
 
 }  // namespace rejoin

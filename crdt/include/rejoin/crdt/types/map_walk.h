@@ -11,7 +11,7 @@
 
 namespace rejoin {
 
-// The first `most` children, by name and then type, whose names begin with `prefix` and are not
+// The first `most` children, by name, whose names begin with `prefix` and are not
 // less than `from`. O(children in memory + most), but consecutive pages share one pass over the
 // children in memory. Evicted children stay evicted.
 std::vector<Child> children_from(const MapView& map, std::string_view prefix, std::string_view from,

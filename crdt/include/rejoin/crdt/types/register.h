@@ -34,6 +34,7 @@ class RegisterView : public View {
  public:
   using View::View;
   // By the type's rule; for a multi_register, as a register would. Empty when nothing is there.
+  // A plain register reads the total if increments were added to its name.
   std::optional<Value> get() const;
   // The same as a bool, std::int64_t, double or std::string (Value::get_as). Returns `not_found` if
   // nothing is there, and `wrong_type` if the value has another type.
@@ -51,9 +52,9 @@ class RegisterView : public View {
 class RegisterRef : public RegisterView {
  public:
   using RegisterView::RegisterView;
-  // Replaces all siblings. A max_register (min_register) that already reads a value at least (at
-  // most) as great keeps it, and nothing is written. `invalid_argument` for strings that are not
-  // UTF-8, `limit_exceeded` for values beyond limits::value_bytes_max.
+  // Replaces all siblings, and a value of any other type. A max_register (min_register) that already
+  // reads a value at least (at most) as great keeps it, and nothing is written. `invalid_argument`
+  // for strings that are not UTF-8, `limit_exceeded` for values beyond limits::value_bytes_max.
   Status set(const Value& value);
   // Removes all siblings; does nothing when there are none.
   Status clear();

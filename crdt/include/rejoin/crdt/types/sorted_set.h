@@ -45,7 +45,7 @@ class SortedSetView : public View {
 };
 
 // Writes fail with `invalid_argument` for NaN or invalid UTF-8, and with `limit_exceeded` for
-// members beyond limits::key_bytes_max. On a node, creating a sorted set fails with
+// members beyond limits::value_bytes_max. On a node, creating a sorted set fails with
 // `unsupported_version` until every member of the cluster has announced that it supports them.
 class SortedSetRef : public SortedSetView {
  public:

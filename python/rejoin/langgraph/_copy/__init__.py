@@ -1,0 +1,1 @@
+"""Copying threads and items between Rejoin, SQLite and Postgres, and exporting threads."""

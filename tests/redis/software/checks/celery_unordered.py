@@ -1,1 +1,0 @@
-result_backend_transport_options = {"result_chord_ordered": False}
