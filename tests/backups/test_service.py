@@ -92,8 +92,10 @@ def test_a_refusal_is_explained_and_not_repeated(node, s3, change, fault, messag
 
 def test_retries_end_and_back_off(node, s3):
     node.change(retry_for_ms=1000)
+    s3.requests.clear()  # the node has looked for a backup to start from
     s3.fault = lambda *_: error(503, "SlowDown")
     assert "gave up after backup.retry_for_ms" in node.run("backup", "--upload", exit_code=1)
+    # The pauses double from 100 ms, and jitter at most halves them: at most four fit into 1 s.
     assert 2 <= len(s3.requests) <= 5
 
 
