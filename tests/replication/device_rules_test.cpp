@@ -101,6 +101,15 @@ TEST(Grant, a_truncated_one_is_refused_unless_it_ends_as_release_0_2_0_stored_it
   }
 }
 
+TEST(Grant, one_of_an_earlier_release_gives_the_device_its_own_spaces) {
+  Grant without_own = grant;
+  without_own.permissions.sole.clear();
+  const std::string bytes = without_own.encoded();
+  EXPECT_EQ(Grant::decode(bytes, "till-7-a"), without_own);
+  EXPECT_EQ(Grant::decode(bytes + '\1', "till-7-a"), grant);                       // 0.3.0
+  EXPECT_EQ(Grant::decode(bytes.substr(0, bytes.size() - 4), "till-7-a"), grant);  // 0.2.0
+}
+
 TEST(Grant, a_damaged_one_is_refused_or_can_be_encoded_again) {
   for (std::uint64_t seed = 1; seed <= 5'000; ++seed) {
     std::mt19937_64 random(seed);

@@ -100,7 +100,8 @@ struct Grant {
   HubList hub_list = {};  // empty from release 0.2.0
 
   std::string encoded() const;
-  static std::optional<Grant> decode(std::string_view bytes);
+  // `stored_by` names the device that reads it from its store, which may be an earlier release's.
+  static std::optional<Grant> decode(std::string_view bytes, std::string_view stored_by = {});
 
   friend bool operator==(const Grant&, const Grant&) = default;
 };

@@ -26,7 +26,7 @@ void Uplink::restore_grant() {
     context().hubs.restore(stored->contents());
   }
   if (const std::optional<Value> stored = uses_.catalog.local_value(uplink_map, grant_name)) {
-    take_grant(Grant::decode(stored->contents()));
+    take_grant(Grant::decode(stored->contents(), options().name));
   }
 }
 

@@ -277,8 +277,9 @@ std::string Grant::encoded() const {
 }
 
 // A grant that release 0.3.0 has stored ends with one byte instead of the `sole` patterns.
-std::optional<Grant> Grant::decode(std::string_view bytes) {
+std::optional<Grant> Grant::decode(std::string_view bytes, std::string_view stored_by) {
   Reader in(bytes);
+  bool states_sole = false;
   Grant grant;
   grant.permissions.read = read_patterns(in);
   grant.permissions.write = read_patterns(in);
@@ -302,7 +303,13 @@ std::optional<Grant> Grant::decode(std::string_view bytes) {
       list.other_keys.insert(in.fixed64());
     }
     if (list.hubs.empty()) list = {};
+    states_sole = in.remaining() != 1;
     if (in.remaining() > 1) grant.permissions.sole = read_patterns(in);
+  }
+  if (!states_sole && !stored_by.empty()) {
+    for (const std::string& pattern : grant.permissions.vote) {
+      if (pattern.find(stored_by) != std::string::npos) grant.permissions.sole.push_back(pattern);
+    }
   }
   return in.ok() ? std::optional(std::move(grant)) : std::nullopt;
 }
