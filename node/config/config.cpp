@@ -328,6 +328,7 @@ Result<NodeOptions> read_options(const toml::table& table, ConfigReading& proble
     inner.milliseconds("wait_ms", options.exclusive.wait);
     inner.read("required", options.exclusive.required);
     inner.read("local", options.exclusive.local);
+    inner.read("spread_rights", options.exclusive.spread_rights);
   });
   top.with_table("backup", [&](auto& inner) { read_backup(inner, options.backup); });
   top.with_table("encryption", [&](auto& inner) {

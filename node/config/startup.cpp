@@ -44,6 +44,7 @@ CoreOptions core_options(const NodeOptions& options) {
   }
   core.marks_replica_ids = true;
   core.ownership_wait = options.exclusive.wait;
+  core.spread_rights = options.exclusive.spread_rights;
   core.sync_every = options.sync_every;
   core.sends_before_durable = options.replicate_before_sync;
   core.dormant_after = options.dormant_after;

@@ -17,7 +17,8 @@ std::optional<RightsHolder> share_to_ask_for(const Core& core, const std::string
                                              const BoundedCounterView& counter) {
   const std::optional<RightsRequest> open = counter.own_request();
   const std::optional<OverlayOptions>& overlay = core.options().overlay;
-  if ((overlay && overlay->leaf) || !core.space_options(space).value_or(SpaceOptions()).durable ||
+  if (!core.options().spread_rights || (overlay && overlay->leaf) ||
+      !core.space_options(space).value_or(SpaceOptions()).durable ||
       (open && core.may_reach(space, open->asked))) {
     return std::nullopt;
   }

@@ -73,10 +73,10 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
 
 RightsFetch Runtime::rights_fetch(const std::string& space, const Path& counter,
                                   std::int64_t amount, std::chrono::milliseconds timeout) {
+  if (Status fits = check_counter_path(counter); !fits) return [fits] { return fits; };
   const auto fetch = std::make_shared<PatientDecrement>(counter, amount, decrement_options(space));
   const auto deadline = steady_now() + std::min(timeout, longest_wait);
-  return [self = shared_from_this(), space, counter, fetch, deadline]() -> std::optional<Status> {
-    if (Status fits = check_counter_path(counter); !fits) return fits;
+  return [self = shared_from_this(), space, fetch, deadline]() -> std::optional<Status> {
     const auto core = self->core_.move(space);
     if (core.is_closing()) return Status(node_stopped());
     if (Status awake = core.wake(space); !awake) return awake;

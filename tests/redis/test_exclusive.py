@@ -1,6 +1,7 @@
 """Exclusive commands take effect in one order through any node, or else are refused."""
 
 import re
+import shutil
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from threading import Event
@@ -328,6 +329,27 @@ def test_a_killed_owner_resumes_or_is_replaced_by_a_reclaim(tmp_path):
         wait_until(lambda: rejoin("reclaim", "--config", b.config_file, *flags).returncode == 0)
         take_ownership(c)
         wait_until(lambda: run(client, "SET other b NX") == "OK", "the lock")
+
+
+@pytest.mark.parametrize("last_owner", ["a", "b"])
+@pytest.mark.parametrize("has_backup", [True, False])
+def test_a_former_owner_that_has_lost_its_disk_repeats_no_id(tmp_path, last_owner, has_backup):
+    backup = tmp_path / "a.backup"
+    with redis_mesh(tmp_path, PATIENT + 'exclusive.required = ["*"]') as nodes:
+        a, b, _ = nodes
+        make_owner(a, nodes)
+        assert rejoin("backup", "--config", a.config_file, backup).returncode == 0
+        with connections(nodes) as clients:
+            assert draw_ids(clients, 2) == list(range(1, 7))
+        make_owner(a if last_owner == "a" else b, nodes)
+        a.kill()
+        shutil.rmtree(a.directory)
+        if has_backup:
+            assert rejoin("restore", "--config", a.config_file, backup).returncode == 0
+        a.start()
+        with connections(nodes) as clients:
+            assert draw_ids(clients, 2) == list(range(7, 13))
+        assert total(nodes, "owners_met") == 0
 
 
 def test_a_rolling_restart_refuses_nothing(tmp_path):

@@ -210,6 +210,7 @@ struct CoreOptions {
 
   // An owner that does not pass a space on within this time counts as unreachable.
   std::chrono::microseconds ownership_wait = defaults::exclusive_wait;
+  bool spread_rights = true;  // see RightsSharing
 };
 
 struct Send {

@@ -87,7 +87,9 @@ def _owner(directory: Path) -> str:
 
 def write_config(directory: Path, settings: Settings) -> None:
     keys = {"log_level": "warn", **settings, "directory": str(directory)}
-    keys.pop("disposable", None)  # this package implements it
+    # This package implements `disposable`. Such a node loses its rights if it is killed.
+    if keys.pop("disposable", False) and isinstance(exclusive := keys.get("exclusive", {}), dict):
+        keys["exclusive"] = {"spread_rights": False, **exclusive}
     if len(os.fsencode(directory / "admin.sock")) > SOCKET_PATH_BYTES_MAX:
         keys["admin_socket"] = "/proc/self/cwd/admin.sock"  # the node runs in its directory
     draft = directory / f"{CONFIG_FILE}.new"

@@ -79,6 +79,17 @@ def test_a_worker_returns_the_rights_and_the_ownership_that_it_fetched(hub, star
         t.bounded_counter("seats").take(999)
 
 
+def test_a_worker_holds_no_rights_that_a_kill_would_strand(hub, start):
+    hub.space("s").bounded_counter("seats").add(1000)
+    space = start().space("s")
+    space.wait_for(hub.space("s").token())
+    for _ in range(3):
+        space.bounded_counter("seats").take(1)
+    hub.space("s").wait_for(space.token())
+    with hub.space("s").transaction(exclusive="local") as t:  # which fetches no rights
+        t.bounded_counter("seats").take(997)
+
+
 def test_a_departed_worker_does_not_block_prune(hub, start, until):
     def chat(node):
         builder = StateGraph(MessagesState).add_node("n", lambda _: {"messages": [("ai", "ok")]})

@@ -79,7 +79,7 @@ struct RedisConfig {
   std::string key_file = {};
   std::int64_t connections_max = 10000;
   std::chrono::milliseconds client_timeout{10000};  // for each 16 KiB of a request or reply
-  std::chrono::milliseconds script_timeout{1000};   // then other clients get BUSY
+  std::chrono::milliseconds script_timeout{5000};   // then other clients get BUSY
   std::uint64_t script_memory_max = 64'000'000;     // in bytes; at most 1/16 of `memory_max`
   bool plaintext = false;                           // permits listening beyond loopback without TLS
   bool durable = true;  // false: the listener creates its databases in memory only
@@ -92,6 +92,7 @@ struct ExclusiveConfig {
   std::chrono::milliseconds wait = defaults::exclusive_wait;  // for ownership or escrow rights
   std::vector<std::string> required = {};
   std::vector<std::string> local = {};  // unless `required` matches too
+  bool spread_rights = true;            // false: it fetches only the rights that a write needs
 
   friend bool operator==(const ExclusiveConfig&, const ExclusiveConfig&) = default;
 };

@@ -58,7 +58,8 @@ struct IdempotencyKey {
 };
 
 // Space::rights_fetch(). Each call asks for rights if that is due, and returns nothing while they
-// are on their way. Call it after each change of the space, and at least at this interval.
+// are on their way. Call it after each change of the space, and after this interval without one.
+// A longer pause only delays the repetition of an unanswered request.
 using RightsFetch = std::function<std::optional<Status>()>;
 inline constexpr std::chrono::milliseconds rights_fetch_interval{50};
 

@@ -40,12 +40,11 @@ void Seats::begin_stop() {
 bool Seats::may_succeed(const Peer& peer) const {
   const MemberList& members = uses_.members;
   const MemberEntry entry = members.entry_of(peer.name);
-  const auto has_stopped = [&](const Seat& seat) { return seat.process == peer.incarnation; };
   return peer.alive && peer.policy.primary && peer.policy.scope == LinkPolicy::Scope::all &&
          members.is_member(peer.name) && !members.is_outsider(peer.name) && !entry.leaf &&
          entry.leave_after().count() == 0 &&
          uses_.catalog.member_list()->replica.is_shared_with(peer) &&
-         std::ranges::none_of(std::views::values(members.successors.seats), has_stopped);
+         !members.successors.has_stopped(peer.incarnation);
 }
 
 // The seats of former members are dropped: their spaces go to the first owner.

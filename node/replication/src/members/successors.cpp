@@ -1,5 +1,6 @@
 #include "members/successors.h"
 
+#include <algorithm>
 #include <iterator>
 
 #include "rejoin/crdt/codec.h"
@@ -51,6 +52,11 @@ std::uint64_t Successors::term_of(NodeKey node) const {
 NodeKey Successors::holder(NodeKey node, std::uint64_t term) const {
   const auto found = seats.lower_bound({node, term});
   return found != seats.end() && found->second.node == node ? found->second.holder : node;
+}
+
+bool Successors::has_stopped(std::uint64_t process) const {
+  return std::ranges::any_of(seats,
+                             [&](const auto& seat) { return seat.second.process == process; });
 }
 
 }  // namespace rejoin::node

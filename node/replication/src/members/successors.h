@@ -35,6 +35,7 @@ class Successors {
   std::uint64_t term_of(NodeKey node) const;  // the present one
   // The node that acts for `node` in the spaces that it had in this term.
   NodeKey holder(NodeKey node, std::uint64_t term) const;
+  bool has_stopped(std::uint64_t process) const;  // its link may not have timed out yet
 
   std::map<std::pair<NodeKey, std::uint64_t>, Seat> seats;
 };

@@ -158,13 +158,6 @@ class Review {
     return request.term < step_.node.members.successors.term_of(request.node);
   }
 
-  // Its link may not have timed out yet.
-  bool has_stopped(const Peer& peer) const {
-    return std::ranges::any_of(step_.node.members.successors.seats, [&](const auto& seat) {
-      return seat.second.process == peer.incarnation;
-    });
-  }
-
   const Applicant* first_rival() const {
     const auto found = std::ranges::find_if(record_.requests, [&](const Applicant& request) {
       return request.node != self_.node && record_.is_claim(request) && !is_handed_over(request) &&
@@ -204,7 +197,7 @@ class Review {
     for (const Peer& peer : step_.node.peers.all()) {
       const bool shares = peer.policy.may_read(step_.replica.name);
       const bool is_witness = (shares || std::ranges::count(members, peer.name) > 0) &&
-                              !has_stopped(peer) &&
+                              !step_.node.members.successors.has_stopped(peer.incarnation) &&
                               !step_.node.members.left_at.contains(node_key(peer.name));
       if (!peer.alive || !peer.policy.primary || !is_witness || has_confirmed(peer, claim.dot))
         continue;
