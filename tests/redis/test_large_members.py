@@ -4,7 +4,7 @@ import time
 
 from real_nodes import wait_until
 from redis_calls import call, pipeline
-from redis_servers import RedisNode
+from redis_servers import RedisNode, redis_mesh
 from resp import Connection
 
 PREFIX = "m" * 20_000
@@ -35,8 +35,7 @@ def test_members_that_differ_only_at_their_ends(tmp_path):
 
 def test_the_largest_member_replicates_and_survives_a_restart(tmp_path):
     member = b"\xff\0" * (8 << 20)
-    with RedisNode(tmp_path, "a") as a, RedisNode(tmp_path, "b") as b:
-        a.dial(b)
+    with redis_mesh(tmp_path, "exclusive.wait_ms = 60000\n", names="ab") as (a, b):
         with Connection(a.port) as client:
             assert pipeline(client, ["ZADD", "z", "1", member], ["WAIT", "1", "0"]) == [1, 1]
         b.stop()
