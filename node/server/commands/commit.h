@@ -17,6 +17,9 @@ class RequestedCommit {
   Response respond(const Receipt& receipt);
 
  private:
+  Response wait_for_peers();
+  void hold_until_durable();
+
   Request& request_;
   CommitOptions options_;
   WaitCondition safety_;

@@ -58,57 +58,69 @@ std::optional<Exclusivity> requested_rule(const Fields& fields) {
 
 }  // namespace
 
-Task<CoordinatedCommit> commit_coordinated(Request& request, const CommitOptions& options,
-                                           GuardedWrite& write) {
-  Space& space = request.space();
-  const std::optional<Exclusivity> requested = requested_rule(request.fields);
-  const Exclusivity rule = requested.value_or(space.exclusivity());
-  bool runs_locally = rule == Exclusivity::local;
-  write.is_exclusive = requested && rule != Exclusivity::local;
-  bool was_owner = false;
-  Coordination& needs = write.needs;
-  const auto attempt = [&](Transaction& transaction, bool is_owner) -> Status {
-    was_owner = is_owner;
-    needs.may_run_exclusive = is_owner || runs_locally;
-    return write(transaction);
-  };
-  const auto transact = [&] {
-    write.start_over();
-    return space.transact_as_owner(options, std::cref(attempt));
-  };
+CoordinatedWrite::CoordinatedWrite(Request& request, const CommitOptions& options,
+                                   GuardedWrite& write)
+    : request_(request),
+      options_(options),
+      write_(write),
+      writes_defaults_(request.fields.boolean("defaults")),
+      requested_(writes_defaults_ ? std::nullopt : requested_rule(request.fields)),
+      rule_(requested_.value_or(request.space().exclusivity())),
+      runs_locally_(rule_ == Exclusivity::local) {
+  write.is_exclusive = requested_ && !runs_locally_;
+}
 
-  Subscription turn;
-  bool is_late = false;
-  std::optional<Clock> refused_at;
-  for (Deadline rights_by = no_deadline;;) {
-    Result<Receipt> receipt = co_await request.session.use_space(transact);
-    turn.cancel();
-    if (receipt) {
-      const bool is_exclusive = was_owner && rule != Exclusivity::local;
-      if (needs.is_exclusive && !is_exclusive && rule != Exclusivity::local)
-        space.count_nonexclusive(1);
-      co_return CoordinatedCommit{*std::move(receipt),
-                                  needs.is_exclusive ? std::optional(is_exclusive) : std::nullopt};
-    }
-    if (!needs.may_run_exclusive && needs.is_exclusive) {
-      const Status owned = co_await wait_for_turn(request, turn);
-      // Without a path, clients would take `busy` for an overloaded node.
-      if (!owned && rule == Exclusivity::required)
-        refuse(owned.error().code, owned.error().message, "/");
-      runs_locally = !owned;
-    } else if (needs.shortage && requested != Exclusivity::local && !is_late) {
-      const Deadline patience = steady_now() + request.session.server.options().exclusive.wait;
-      rights_by = std::min({rights_by, patience, request.deadline});
-      const Coordination::Shortage shortage = *needs.shortage;
-      const Status fetched = co_await wait_for_rights(request, shortage, rights_by);
-      require(fetched);
-      // Without any change, the request itself uses the rights up, as by a transfer.
-      const Clock clock = space.token().clock();
-      is_late = steady_now() >= rights_by || std::exchange(refused_at, clock) == clock;
-    } else {
-      require(Status(receipt.error()));
-    }
+Task<Result<Receipt>> CoordinatedWrite::attempt() {
+  return request_.session.use_space([this]() -> Result<Receipt> {
+    write_.start_over();
+    if (writes_defaults_) return require(request_.space().write_defaults(std::ref(write_)));
+    return request_.space().transact_as_owner(
+        options_, [this](Transaction& transaction, bool is_owner) -> Status {
+          was_owner_ = is_owner;
+          write_.needs.may_run_exclusive = is_owner || runs_locally_;
+          return write_(transaction);
+        });
+  });
+}
+
+Task<> CoordinatedWrite::retry(Result<Receipt>& outcome) {
+  while (!outcome) {
+    co_await wait(outcome.error());
+    outcome = co_await attempt();
   }
+  co_return {};
+}
+
+Task<> CoordinatedWrite::wait(const Error& failure) {
+  turn_.cancel();
+  const Coordination& needs = write_.needs;
+  if (!needs.may_run_exclusive && needs.is_exclusive) {
+    const Status owned = co_await wait_for_turn(request_, turn_);
+    // Without a path, clients would take `busy` for an overloaded node.
+    if (!owned && rule_ == Exclusivity::required)
+      refuse(owned.error().code, owned.error().message, "/");
+    runs_locally_ = !owned;
+  } else if (needs.shortage && requested_ != Exclusivity::local && !is_late_) {
+    const Deadline patience = steady_now() + request_.session.server.options().exclusive.wait;
+    rights_by_ = std::min({rights_by_, patience, request_.deadline});
+    const Coordination::Shortage shortage = *needs.shortage;
+    const Status fetched = co_await wait_for_rights(request_, shortage, rights_by_);
+    require(fetched);
+    // Without any change, the request itself uses the rights up, as by a transfer.
+    const Clock clock = request_.space().token().clock();
+    is_late_ = steady_now() >= rights_by_ || std::exchange(refused_at_, clock) == clock;
+  } else {
+    require(Status(failure));
+  }
+  co_return {};
+}
+
+std::optional<bool> CoordinatedWrite::finish() {
+  turn_.cancel();
+  if (writes_defaults_ || !write_.needs.is_exclusive) return std::nullopt;
+  if (rule_ == Exclusivity::local) return false;
+  if (!was_owner_) request_.space().count_nonexclusive(1);
+  return was_owner_;
 }
 
 }  // namespace rejoin::node

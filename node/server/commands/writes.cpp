@@ -65,47 +65,49 @@ json open_space(Request& request) {
   return {};
 }
 
-Response apply_request(Request& request) {
-  const Fields& fields = request.fields;
+GuardedWrite requested_write(const Fields& fields) {
   GuardedWrite write{fields.any("ops")};
   if (fields.has("if")) write.conditions = &fields.any("if");
   if (fields.has("once")) write.call = call_of(fields.any("once"));
-  const bool defaults = fields.boolean("defaults");
-  if (defaults && (write.conditions != nullptr || write.call)) {
+  if ((write.conditions != nullptr || write.call) && fields.boolean("defaults")) {
     refuse(ErrorCode::invalid_argument,
            "defaults cannot be combined with \"if\" or \"once\": they are already idempotent");
   }
-  RequestedCommit commit(request);
-  if (fields.has("after")) co_await request.wait_for_after();
+  return write;
+}
 
-  const auto write_defaults = [&] {
-    write.start_over();
-    return require(request.space().write_defaults(std::ref(write)));
-  };
-  ClientSession& session = request.session;
-  CoordinatedCommit done;
-  if (defaults) {
-    done.receipt = co_await session.use_space(write_defaults);
-  } else {
-    done = co_await commit_coordinated(request, commit.options(), write);
-  }
-  const Receipt& receipt = done.receipt;
-  session.server.flush_after_turn(session.connection, request.space());
+Response outcome_of(const GuardedWrite& write, RequestedCommit& commit, const Receipt& receipt) {
+  if (!write.unmet) return commit.respond(receipt);
   json response;
-  if (write.unmet) {
-    response["error"] = error_json(make_error(
-        ErrorCode::busy, "a condition does not hold; nothing was written", *write.unmet));
-    response["error"]["code"] = "conflict";
-  } else {
-    response = co_await commit.respond(receipt);
-  }
-  if (done.is_exclusive) response["exclusive"] = *done.is_exclusive;
+  response["error"] = error_json(
+      make_error(ErrorCode::busy, "a condition does not hold; nothing was written", *write.unmet));
+  response["error"]["code"] = "conflict";
+  return response;
+}
+
+void add_results(Request& request, GuardedWrite& write, const Receipt& receipt, json& response) {
   for (OperationResult& result : write.done.results)
     response["results"].push_back(std::move(result.value));
   if (write.is_repeated) {
     request.commit = {write.done.event, receipt.token().to_string()};
     response["repeated"] = true;
   }
+}
+
+// Every temporary enlarges the coroutine's frame, and glibc caches allocations of up to 1 KiB.
+Response apply_request(Request& request) {
+  GuardedWrite write = requested_write(request.fields);
+  RequestedCommit commit(request);
+  if (request.fields.has("after")) co_await request.wait_for_after();
+
+  CoordinatedWrite coordinated(request, commit.options(), write);
+  Result<Receipt> receipt = co_await coordinated.attempt();
+  if (!receipt) co_await coordinated.retry(receipt);
+  const std::optional<bool> is_exclusive = coordinated.finish();
+  request.session.server.flush_after_turn(request.session.connection, request.space());
+  json response = co_await outcome_of(write, commit, *receipt);
+  if (is_exclusive) response["exclusive"] = *is_exclusive;
+  add_results(request, write, *receipt, response);
   co_return response;
 }
 
@@ -170,23 +172,30 @@ RequestedCommit::RequestedCommit(Request& request)
 }
 
 Response RequestedCommit::respond(const Receipt& receipt) {
-  json response;
   request_.commit = {receipt.dot(), receipt.token().to_string()};
-  if (safety_.kind == WaitCondition::Kind::applied) co_return response;
+  if (safety_.kind == WaitCondition::Kind::applied) return json();
   safety_.clock = receipt.writes();
-  if (safety_.kind != WaitCondition::Kind::durable) {
-    ClientSession& session = request_.session;
-    co_await finish_turn(session.connection);
-    const Status safe = co_await session.wait(request_.space(), safety_, request_.deadline);
-    if (!safe) {
-      response["error"] = error_json(safe.error());
-      co_return response;
-    }
+  if (safety_.kind != WaitCondition::Kind::durable) return wait_for_peers();
+  hold_until_durable();
+  return json();
+}
+
+Response RequestedCommit::wait_for_peers() {
+  json response;
+  ClientSession& session = request_.session;
+  co_await finish_turn(session.connection);
+  const Status safe = co_await session.wait(request_.space(), safety_, request_.deadline);
+  if (safe) {
+    hold_until_durable();  // their number can be 0, and they can have a write before its fsync
+  } else {
+    response["error"] = error_json(safe.error());
   }
-  // Also after a wait for peers: their number can be 0, and they can have a write before its fsync.
+  co_return response;
+}
+
+void RequestedCommit::hold_until_durable() {
   request_.unsynced.emplace(
       UnsyncedWrites{request_.space(), std::move(safety_.clock), request_.deadline});
-  co_return response;
 }
 
 std::vector<Command> write_commands() {
