@@ -32,9 +32,10 @@ class Delivery {
     return resent_at_ >= Micros{0} && resent_at_ > since ? &resent_ : nullptr;
   }
   // `has_more`: the catch-up reached its size limit, and continues with the next acknowledgement.
-  void mark_caught_up(Micros now, bool has_more) {
+  // `extends`: the previous one is still awaited, and keeps its time so that a loss is noticed.
+  void mark_caught_up(Micros now, bool has_more, bool extends = false) {
     resent_ = sent_;
-    resent_at_ = now;
+    if (!extends) resent_at_ = now;
     has_more_ = has_more;
   }
   bool has_more() const { return has_more_; }

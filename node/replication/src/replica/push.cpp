@@ -205,8 +205,12 @@ bool send_missing(Step& step, const Peer& peer, const Clock& base) {
   if (events.empty()) return false;
   ++step.counters().event_catchups_sent;
   send_events(step, peer, events);
-  Delivery& delivery = step.progress(peer).delivery;
-  delivery.mark_caught_up(step.now(), !delivery.sent().includes(have));
+  Progress& progress = step.progress(peer);
+  Delivery& delivery = progress.delivery;
+  const KeptClock* previous =
+      delivery.caught_up_since(step.now() - step.node.peers.resend_after(peer));
+  delivery.mark_caught_up(step.now(), !delivery.sent().includes(have),
+                          previous != nullptr && !progress.has(*previous));
   return true;
 }
 
