@@ -1,6 +1,6 @@
-"""Dependencies within the replication core and within the server point one way.
+"""Dependencies point one way within the kernel, the replication core and the server.
 
-node/replication/README.md and node/server/README.md describe the order.
+The README.md of each describes the order.
 """
 
 import re
@@ -10,17 +10,15 @@ from pathlib import Path
 import pytest
 from real_nodes import ROOT
 
+CRDT = "crdt/src"
 REPLICATION = "node/replication/src"
 SERVER = "node/server"
-# From the bottom to the top; the last is for the files outside any folder.
+# From the bottom to the top; "." is for the files outside any folder.
 FOLDERS = {
+    CRDT: """values writers sequence cells nodes formats segments index state paging writes store
+        names types json expiry events deltas document revert copies rebase repair hosting""",
     REPLICATION: "common log sending members peers time replica catalog links cluster .",
     SERVER: "io requests reads operations attachments access threads state commands http .",
-}
-# Matches the includes of a component's own headers.
-OWN_INCLUDE = {
-    REPLICATION: r'^#include "(?!(?:rejoin|host|wire|store|core)/)(.+)"',
-    SERVER: r'^#include "server/(.+)"',
 }
 
 
@@ -29,48 +27,66 @@ def sources(component):
     return {file.relative_to(ROOT / component): file.read_text() for file in files}
 
 
-def includes(component, files):
-    return [
-        (file, Path(header))
+def dependencies(component, files):
+    """A file depends on the headers that it includes, and on those of classes that it declares."""
+    prefix = "server/" if component == SERVER else ""
+    homes = {
+        name: file
         for file, text in files.items()
-        for header in re.findall(OWN_INCLUDE[component], text, re.MULTILINE)
-    ]
+        for name in re.findall(r"^(?:class|struct) (\w+)(?: final)? [:{]", text, re.MULTILINE)
+        if file.suffix == ".h"
+    }
+    for file, text in files.items():
+        included = re.findall(rf'^#include "{prefix}(.+)"', text, re.MULTILINE)
+        declared = re.findall(r"^(?:class|struct) (\w+);", text, re.MULTILINE)
+        yield from ((file, header) for header in map(Path, included) if header in files)
+        yield from ((file, homes[name]) for name in declared if name in homes)
 
 
-def check_acyclic(pairs):
-    """A module is a header together with its source file."""
+def check_acyclic(component, files):
+    """A module is a header with its source file, and the templates that only that file includes."""
+
+    def module(file):
+        part = re.match(r"// Part of (\w+)\.cpp", files[file])
+        return Path(file.parts[0], part[1]) if part else file.with_suffix("")
+
     modules = TopologicalSorter()
-    for file, header in pairs:
-        if file.with_suffix(".h") != header:
-            modules.add(file.with_suffix(".h"), header)
+    for file, header in dependencies(component, files):
+        if module(file) != module(header):
+            modules.add(module(file), module(header))
     modules.prepare()
 
 
 @pytest.mark.parametrize("component", FOLDERS)
 def test_no_modules_form_a_cycle(component):
-    pairs = includes(component, sources(component))
-    assert len(pairs) > 100
-    check_acyclic(pairs)
+    files = sources(component)
+    assert len(list(dependencies(component, files))) > 100
+    check_acyclic(component, files)
 
 
 @pytest.mark.parametrize(
     ("component", "file", "text"),
     [
+        (CRDT, "state/cells.cpp", '#include "paging/pager.h"'),
+        (CRDT, "state/cells.h", "class Pager;"),
+        (CRDT, "sequence/runs/run_tree_edit.h", '#include "sequence/list_sequence.h"'),
         (REPLICATION, "catalog/driver.cpp", '#include "catalog/opener.h"'),
         (SERVER, "state/slow_jobs.cpp", '#include "server/state/request.h"'),
     ],
 )
-def test_a_cycle_through_a_source_file_is_found(component, file, text):
+def test_a_line_that_closes_a_cycle_is_found(component, file, text):
+    files = sources(component)
+    files[Path(file)] += text
     with pytest.raises(CycleError):
-        check_acyclic(includes(component, sources(component) | {Path(file): text}))
+        check_acyclic(component, files)
 
 
 @pytest.mark.parametrize("component", FOLDERS)
-def test_a_folder_includes_only_the_folders_below_it(component):
+def test_a_folder_depends_only_on_the_folders_below_it(component):
     def level(file):
-        return FOLDERS[component].split().index(str(file.parent))
+        return FOLDERS[component].split().index(file.parts[0] if file.parent.parts else ".")
 
-    pairs = includes(component, sources(component))
+    pairs = dependencies(component, sources(component))
     assert [pair for pair in pairs if level(pair[1]) > level(pair[0])] == []
 
 

@@ -11,18 +11,9 @@
 #include "rejoin/crdt/id.h"
 #include "rejoin/crdt/value.h"
 #include "sequence/list_sequence.h"
+#include "writers/element_id.h"
 
 namespace rejoin {
-
-// Replica ids are interned to small integers, in the order in which a document meets them. An index
-// never leaves its document.
-using ReplicaIndex = std::uint32_t;
-
-struct LocalDot {
-  ReplicaIndex replica = 0;
-  Sequence sequence = 0;
-  friend bool operator==(const LocalDot&, const LocalDot&) = default;
-};
 
 // One dotted entry. For containers it only says "exists" (null value, or in a list the record of an
 // assignment); for a remove-wins element or a disable-wins flag the value is a boolean, false being

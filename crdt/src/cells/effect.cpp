@@ -9,7 +9,7 @@
 #include "cells/tree_place.h"
 #include "rejoin/crdt/chain.h"
 #include "rejoin/crdt/limits.h"
-#include "sequence/sequence.h"
+#include "values/utf8.h"
 
 namespace rejoin {
 

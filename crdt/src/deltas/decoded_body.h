@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cells/cell_codec.h"
+#include "formats/cell_codec.h"
 #include "rejoin/crdt/delta.h"
 #include "rejoin/crdt/path.h"
 

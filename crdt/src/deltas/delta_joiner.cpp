@@ -5,13 +5,13 @@
 #include <string_view>
 #include <utility>
 
-#include "deltas/join_sequence.h"
 #include "deltas/late_elements.h"
-#include "document/retire.h"
-#include "document/subtree_remover.h"
-#include "rebase/reinsertions.h"
+#include "deltas/reinsertions.h"
+#include "deltas/retire.h"
 #include "rejoin/crdt/assert.h"
 #include "segments/segments.h"
+#include "state/join_sequence.h"
+#include "state/subtree_remover.h"
 
 namespace rejoin {
 

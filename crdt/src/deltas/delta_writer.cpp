@@ -7,11 +7,11 @@
 #include <string_view>
 #include <utility>
 
-#include "cells/cell_codec.h"
 #include "cells/packing.h"
-#include "document/subtree_remover.h"
+#include "formats/cell_codec.h"
 #include "nodes/node_paths.h"
 #include "rejoin/crdt/limits.h"
+#include "state/subtree_remover.h"
 
 namespace rejoin {
 

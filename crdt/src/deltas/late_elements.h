@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <vector>
 
-#include "cells/cell_codec.h"
+#include "formats/cell_codec.h"
 #include "nodes/node.h"
 
 namespace rejoin {

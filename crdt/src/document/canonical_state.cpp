@@ -3,8 +3,8 @@
 #include <type_traits>
 #include <vector>
 
-#include "cells/cell_codec.h"
 #include "document/looks.h"
+#include "formats/cell_codec.h"
 #include "nodes/node_paths.h"
 
 namespace rejoin {

@@ -2,19 +2,22 @@
 
 #include "deltas/delta_joiner.h"
 #include "deltas/delta_writer.h"
+#include "deltas/retire.h"
 #include "document/event_applier.h"
 #include "document/looks.h"
 #include "document/pruner.h"
-#include "document/retire.h"
-#include "document/stored_form.h"
+#include "json/excerpting.h"
 #include "names/name.h"
 #include "rejoin/api/transaction.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/limits.h"
+#include "state/stored_form.h"
+#include "types/replacement.h"
 
 namespace rejoin {
 
-Document::Document(ReplicaId self) : store_(std::make_unique<Store>(self)) {}
+Document::Document(ReplicaId self)
+    : store_(std::make_unique<Store>(self, Store::Resolvers{displace_others, element_json})) {}
 Document::Document(Document&&) noexcept = default;
 Document& Document::operator=(Document&&) noexcept = default;
 Document::~Document() = default;
@@ -161,7 +164,10 @@ std::size_t Document::dirty_count() const {
   return store_->cells.dirty_count() +
          (store_->pager ? store_->pager->index().collected_count() : 0);
 }
-void Document::make_all_dirty() { rejoin::make_all_dirty(*store_); }
+void Document::make_all_dirty() {
+  if (store_->pager) store_->pager->load_below(NodeTree::root);
+  rejoin::make_all_dirty(*store_);
+}
 std::string Document::header() const { return header_of(*store_); }
 Status Document::load_header(std::string_view bytes) { return rejoin::load_header(*store_, bytes); }
 Status Document::load_cell(std::string_view key, std::string_view bytes) {

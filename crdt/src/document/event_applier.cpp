@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "cells/element_key.h"
-#include "document/subtree_remover.h"
 #include "rejoin/crdt/assert.h"
+#include "state/subtree_remover.h"
 
 namespace rejoin {
 

@@ -3,7 +3,8 @@
 
 #include "document/looks.h"
 #include "names/name.h"
-#include "types/sorted_set/scores.h"
+#include "nodes/scores.h"
+#include "types/assignments.h"
 
 namespace rejoin {
 

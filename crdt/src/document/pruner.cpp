@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "cells/mark_codec.h"
-#include "paging/index_cells.h"
+#include "index/index_cells.h"
 #include "rejoin/crdt/assert.h"
 
 namespace rejoin {

@@ -6,12 +6,12 @@
 #include <set>
 
 #include "expiry/sweep_budget.h"
-#include "expiry/timetable.h"
 #include "expiry/ttl_corrections.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/types/large_values.h"
+#include "types/expiry/timetable.h"
 #include "types/view_access.h"
 
 namespace rejoin {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "expiry/timetable.h"
 #include "rejoin/crdt/reserved.h"
+#include "types/expiry/timetable.h"
 #include "types/view_access.h"
 
 namespace rejoin {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "expiry/sweep_budget.h"
-#include "expiry/timetable.h"
+#include "types/expiry/timetable.h"
 
 namespace rejoin {
 

@@ -9,10 +9,11 @@
 #include "json/hidden_elements.h"
 #include "json/values.h"
 #include "names/name.h"
+#include "nodes/scores.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/json.h"
+#include "types/assignments.h"
 #include "types/sorted_set/rank_index.h"
-#include "types/sorted_set/scores.h"
 #include "types/view_access.h"
 
 namespace rejoin {
@@ -98,7 +99,7 @@ class Excerpting {
         return store_.tree.for_each_child(index, [&](NodeIndex child) {
           if (store_.tree.node(child).live == 0) return;
           values.push_back(store_.tree.node(child).key);
-          values.emplace_back(score_of(store_, child));
+          values.emplace_back(score_of(store_.tree, store_.writers, child));
         });
       case Type::text:
         values.emplace_back(TextView(&store_, ref).to_string());
@@ -119,7 +120,7 @@ class Excerpting {
       }
       case Type::counter:
         values.push_back(is_scored_member(store_.tree, index)
-                             ? Value(score_of(store_, index))
+                             ? Value(score_of(store_.tree, store_.writers, index))
                              : Value(CounterView(&store_, ref).value()));
         return;
       case Type::bounded_counter:

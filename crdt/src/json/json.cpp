@@ -8,18 +8,19 @@
 #include <set>
 #include <utility>
 
-#include "expiry/timetable.h"
 #include "json/arrays.h"
 #include "json/excerpting.h"
 #include "json/hidden_elements.h"
 #include "json/sorted_sets.h"
 #include "json/types.h"
 #include "json/values.h"
-#include "names/replacement.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/types/float_counter.h"
+#include "types/assignments.h"
+#include "types/expiry/timetable.h"
+#include "types/replacement.h"
 #include "types/tree/tree_index.h"
 #include "types/view_access.h"
 #include "values/utf8.h"

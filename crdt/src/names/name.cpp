@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cells/latest.h"
 #include "rejoin/crdt/reserved.h"
-#include "types/latest.h"
 
 namespace rejoin {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
-#include "types/counter_sum.h"
-#include "types/latest.h"
+#include "cells/counter_sum.h"
+#include "cells/latest.h"
 
 namespace rejoin {
 namespace {
@@ -123,7 +123,7 @@ Number NumberCells::total(const Store& store) const {
   Number total;
   const Entry* last = nullptr;
   for_each_assignment(store, *this, [&](const Entry& entry, const Number& number) {
-    if (last != nullptr && is_earlier(store, entry, *last)) return;
+    if (last != nullptr && is_earlier(store.writers, entry, *last)) return;
     last = &entry;
     total = number;
   });
@@ -144,7 +144,8 @@ std::vector<Entry> NumberCells::assignments(const Store& store) const {
   for_each_assignment(store, *this, [&](const Entry& entry, const Number& number) {
     all.push_back({entry.sequence, entry.replica, entry.time, number.value()});
   });
-  std::ranges::sort(all, [&](const Entry& a, const Entry& b) { return is_earlier(store, a, b); });
+  std::ranges::sort(
+      all, [&](const Entry& a, const Entry& b) { return is_earlier(store.writers, a, b); });
   return all;
 }
 

@@ -9,12 +9,10 @@
 #include <string_view>
 #include <vector>
 
-#include "nodes/node.h"
 #include "rejoin/crdt/fixed_decimal.h"
+#include "store/store.h"
 
 namespace rejoin {
-
-class Store;
 
 struct Number {
   FixedDecimal exact = {};

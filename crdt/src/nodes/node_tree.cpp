@@ -5,8 +5,8 @@
 #include <bit>
 #include <utility>
 
-#include "nodes/hash_input.h"
 #include "rejoin/crdt/assert.h"
+#include "values/hash_input.h"
 
 namespace rejoin {
 

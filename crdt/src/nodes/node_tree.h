@@ -23,6 +23,14 @@ class ChildLoader {
   virtual NodeIndex load_child(NodeIndex parent, Type type, const Value& key) = 0;
   virtual void load_name(NodeIndex parent, const Value& key) = 0;  // the children of all types
   virtual void load_children(NodeIndex parent) = 0;
+  // Visits the live evicted children of a map whose names are not less than `from`, by name and
+  // type, up to the first stored name for which `is_end` holds. Each is in memory only during its
+  // visit.
+  virtual void visit_evicted(NodeIndex parent, std::string_view from,
+                             FunctionRef<bool(std::string_view)> is_end,
+                             FunctionRef<void(NodeIndex)> visit) = 0;
+  // Call it before a read changes anything, and before it relies on what is resident (ReadGate).
+  virtual bool exclude_readers() const = 0;
 };
 
 // The children of a map that have one name, and different types.
@@ -46,6 +54,7 @@ class NodeTree {
 
   // -- paging --
   void set_loader(ChildLoader* loader) { loader_ = loader; }
+  ChildLoader* loader() const { return loader_; }  // null unless the document is paged
   void note_bounded_counter() { had_bounded_counter_ = true; }
   // In an empty tree: no reference to a node of `other` will resolve here.
   void start_generations_after(const NodeTree& other);

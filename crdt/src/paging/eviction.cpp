@@ -1,11 +1,10 @@
-// The part of Pager that follows changes, splits units at checkpoints, and evicts them.
+// The part of Pager that splits units at checkpoints, and evicts them.
 #include <algorithm>
 
 #include "nodes/node_paths.h"
+#include "nodes/scores.h"
 #include "paging/pager.h"
 #include "segments/segments.h"
-#include "store/store.h"
-#include "types/sorted_set/scores.h"
 
 namespace rejoin {
 
@@ -17,46 +16,11 @@ constexpr std::size_t stale_references_min = 64;
 
 }  // namespace
 
-// ---- Changes ----
-
-void Pager::note_change(NodeIndex index) {
-  while (index != NodeTree::root && !tree_.node(tree_.node(index).parent).split) {
-    index = tree_.node(index).parent;
-  }
-  for (; index != no_node; index = tree_.node(index).parent) {
-    if (std::exchange(units_[index].is_unsaved, true)) return;
-    unsaved_.push_back(tree_.ref(index));
-  }
-}
-
-void Pager::note_deleted(const std::string& key) { deleted_[key] = index_.next_checkpoint(); }
-
-void Pager::note_removal(NodeIndex index) {
-  const Node& node = tree_.node(index);
-  if (!tree_.node(node.parent).split) return;
-  if (is_scored_member(tree_, index)) scores_.update(index);
-  if (const auto unit = units_.find(index); unit != units_.end()) {
-    resize(unit->second, {});
-    units_.erase(unit);
-    ++dropped_nodes_;
-  }
-  if (node.split) {
-    note_deleted(deleted_summaries_.emplace_back(summary_key(stored_key(tree_, index))));
-  }
-  const bool was_last = node.next_sibling == no_node && node.previous_sibling == no_node;
-  if (node.split || (was_last && node.parent != NodeTree::root)) note_change(node.parent);
-}
-
 void Pager::note_renumbering() {
   for (ReplicaIndex r = 0; r < unindexed_.size(); ++r) {
-    unindexed_[r] = std::min(unindexed_[r], store_.writers[r].clock);
+    unindexed_[r] = std::min(unindexed_[r], state_.writers[r].clock);
   }
   index_.note_renumbering();
-}
-
-void Pager::recount() {
-  const std::size_t bytes = Size{resident_content_, tree_.size() - 1}.bytes();
-  cache_->bytes += bytes - std::exchange(counted_bytes_, bytes);
 }
 
 Pager::Size Pager::measure(NodeIndex top) const {
@@ -69,13 +33,6 @@ Pager::Size Pager::measure(NodeIndex top) const {
     size.has_segments |= below.has_segments;
   });
   return size;
-}
-
-void Pager::resize(Unit& unit, Size size) {
-  resident_content_ += size.content - unit.size.content;
-  total_content_ += size.content;
-  total_content_ -= std::min(total_content_, unit.size.content);
-  unit.size = size;
 }
 
 // ---- Checkpoints ----
@@ -94,13 +51,13 @@ StoredCells Pager::checkpoint(const std::string& header, const StoredCells& dirt
   total_content_ -= std::min(total_content_, segments.removed);
   index_.note_segments(segments.written);
   scores_.save(cells);
-  ExpiryIndex& expiries = store_.expiries.index();
+  ExpiryIndex& expiries = state_.expiries.index();
   if (expiries.is_stored()) expiries.save(cells);
   index_.checkpoint(header, dirty_cells,
                     {.header = RootSummary::hash_of(header, expiries.is_stored()),
-                     .state = store_.cells.hash,
+                     .state = state_.cells.hash,
                      .live = tree_.node(NodeTree::root).live,
-                     .touches = store_.cells.touch_count(),
+                     .touches = state_.cells.touch_count(),
                      .content_bytes = total_content_,
                      .had_bounded_counter = tree_.had_bounded_counter()},
                     cells);
@@ -126,7 +83,7 @@ void Pager::remove_vacant_maps() {
       tree_.doom(map);
       has_removed = true;
     }
-    store_.cells.sweep();
+    state_.cells.sweep();
   }
 }
 
@@ -149,7 +106,7 @@ void Pager::save_unit(NodeIndex top, StoredCells& summaries) {
   if (may_split && node.first_child != no_node &&
       (unit.size.bytes() > unsplit_bytes_max(node.type, *cache_) || unit.size.has_segments)) {
     if (is_unindexed_expiry_map(node.parent, {node.type, node.key})) {
-      store_.expiries.index().start_storing(*source_);
+      state_.expiries.index().start_storing(*source_);
     }
     node.split = true;
     resize(unit, measure(top));
@@ -162,7 +119,7 @@ void Pager::confirm_checkpoint() {
   if (!index_.confirm()) return;
   segments_.confirm(index_.durable());
   scores_.confirm();
-  if (store_.expiries.index().is_stored()) store_.expiries.index().confirm();
+  if (state_.expiries.index().is_stored()) state_.expiries.index().confirm();
   std::erase_if(deleted_, [&](const auto& cell) { return cell.second <= index_.durable(); });
   for (const NodeRef& ref : std::exchange(saving_, {})) {
     if (const NodeIndex top = tree_.resolve(ref); top != no_node) enqueue(top);
@@ -192,8 +149,8 @@ Pager::Pin Pager::pin_of(NodeIndex index) const {
 
 // Segments go first if they take more than the units do.
 std::size_t Pager::evict(std::size_t bytes) {
-  REJOIN_ASSERT(!store_.undo.is_open());
-  store_.cells.sweep();
+  REJOIN_ASSERT(!state_.undo.is_open());
+  state_.cells.sweep();
   const std::size_t before = resident_bytes();
   const auto missing = [&] { return bytes - std::min(bytes, before - resident_bytes()); };
   if (segments_.bytes() > counted_bytes_) segments_.evict(bytes);
@@ -260,9 +217,9 @@ void Pager::drop_nodes(NodeIndex index) {
   }
   forget_absence(node);
   set_partial(index, false);
-  store_.cells.evict_removals(index);
-  store_.memos.drop(index);
-  store_.expiries.note_evicted(index);
+  state_.cells.evict_removals(index);
+  state_.memos.drop(index);
+  state_.expiries.note_evicted(index);
   tree_.unlink(index);
   ++dropped_nodes_;
 }
@@ -272,8 +229,8 @@ void Pager::drop_stale_references() {
   if (dropped_nodes_ < tree_.size() + stale_references_min) return;
   dropped_nodes_ = 0;
   std::erase_if(queue_, [&](const NodeRef& ref) { return tree_.resolve(ref) == no_node; });
-  store_.cells.drop_stale_awaiting();
-  store_.written.compact_all();
+  state_.cells.drop_stale_awaiting();
+  state_.written.compact_all();
 }
 
 }  // namespace rejoin

@@ -3,15 +3,15 @@
 #include <algorithm>
 
 #include "segments/segments.h"
-#include "store/store.h"
 
 namespace rejoin {
 
-Result<bool> GarbageSweep::load(Store& store, const Clock& stable, std::size_t removed_min) {
+Result<bool> GarbageSweep::load(State& state, Pager& pager, const Clock& stable,
+                                std::size_t removed_min) {
   constexpr std::size_t cells_per_call = 256;
   constexpr std::size_t segment_bytes_per_call = 512U << 10;
-  CheckpointIndex& index = store.pager->index();
-  std::size_t bytes = std::min(segment_bytes_per_call, store.pager->cache().load_bytes_max / 8);
+  CheckpointIndex& index = pager.index();
+  std::size_t bytes = std::min(segment_bytes_per_call, pager.cache().load_bytes_max / 8);
   std::size_t count = 0;
   const Status loaded = catch_load_error([&] {
     for (std::uint64_t entry = index.garbage().first; count < cells_per_call; ++entry) {
@@ -23,7 +23,7 @@ Result<bool> GarbageSweep::load(Store& store, const Clock& stable, std::size_t r
         passed_.clear();
         began_in_epoch_ = false;
       }
-      const bool is_done = load_entry(store, *keys, removed_min, bytes);
+      const bool is_done = load_entry(state, pager, *keys, removed_min, bytes);
       ++count;
       for (const std::string& key : *keys) count += GarbageEntry::weight_of(key);
       if (!is_done) return;
@@ -35,23 +35,24 @@ Result<bool> GarbageSweep::load(Store& store, const Clock& stable, std::size_t r
   return count > 0;
 }
 
-void GarbageSweep::read_ahead(Store& store, const Clock& stable, std::size_t removed_min) const {
+void GarbageSweep::read_ahead(State& state, Pager& pager, const Clock& stable,
+                              std::size_t removed_min) const {
   GarbageSweep copy = *this;
   copy.only_loads_ = true;
-  if (const Result<bool> loaded = copy.load(store, stable, removed_min); !loaded)
+  if (const Result<bool> loaded = copy.load(state, pager, stable, removed_min); !loaded)
     throw LoadError(loaded.error());
 }
 
-bool GarbageSweep::load_entry(Store& store, const std::vector<std::string>& keys,
+bool GarbageSweep::load_entry(State& state, Pager& pager, const std::vector<std::string>& keys,
                               std::size_t removed_min, std::size_t& bytes) {
-  const CellCache& cache = store.pager->cache();
+  const CellCache& cache = pager.cache();
   for (auto key = std::ranges::lower_bound(keys, key_); key != keys.end(); ++key) {
-    const NodeIndex index = store.pager->load_key(*key);
+    const NodeIndex index = pager.load_key(*key);
     if (index == no_node) continue;
-    const Node& node = store.tree.node(index);
+    const Node& node = state.tree.node(index);
     if (!only_loads_) {
-      store.cells.remember_for_prune(index);
-      if (is_sequence(node.type)) store.cells.remember_for_settling(index);
+      state.cells.remember_for_prune(index);
+      if (is_sequence(node.type)) state.cells.remember_for_settling(index);
     }
     const Segments* segments = Segments::of(node);
     if (segments == nullptr || !segments->has_garbage() || passed_.contains(*key)) continue;
@@ -62,7 +63,7 @@ bool GarbageSweep::load_entry(Store& store, const std::vector<std::string>& keys
     with_existing_sequence(node, [&](const auto& sequence) {
       // The records of its removals stay in their segments, too.
       if (sequence.total_count() - sequence.live_count() < removed_min) remaining = 0;
-      sequence.load_garbage(store.writers.dense_with_retired(epoch_stable_), remaining,
+      sequence.load_garbage(state.writers.dense_with_retired(epoch_stable_), remaining,
                             [&] { return cache.loaded_bytes > loaded_max; });
     });
     bytes = loaded_max - std::min(loaded_max, cache.loaded_bytes);

@@ -7,24 +7,23 @@
 #include <string>
 #include <vector>
 
+#include "paging/pager.h"
 #include "rejoin/crdt/clock.h"
 #include "rejoin/crdt/result.h"
 
 namespace rejoin {
 
-class Store;
-
 class GarbageSweep {
  public:
   // See load_garbage() in host/paging.h.
-  Result<bool> load(Store& store, const Clock& stable, std::size_t removed_min);
+  Result<bool> load(State& state, Pager& pager, const Clock& stable, std::size_t removed_min);
   // Loads the same cells, but leaves them in the queue. Throws LoadError.
-  void read_ahead(Store& store, const Clock& stable, std::size_t removed_min) const;
+  void read_ahead(State& state, Pager& pager, const Clock& stable, std::size_t removed_min) const;
 
  private:
   // Deducts the segments that it loads from `bytes`. Returns whether the entry is done.
-  bool load_entry(Store& store, const std::vector<std::string>& keys, std::size_t removed_min,
-                  std::size_t& bytes);
+  bool load_entry(State& state, Pager& pager, const std::vector<std::string>& keys,
+                  std::size_t removed_min, std::size_t& bytes);
 
   bool only_loads_ = false;
 

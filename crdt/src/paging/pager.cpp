@@ -3,12 +3,11 @@
 #include <algorithm>
 #include <queue>
 
-#include "document/stored_form.h"
 #include "nodes/node_paths.h"
+#include "nodes/scores.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/reserved.h"
-#include "store/store.h"
-#include "types/sorted_set/scores.h"
+#include "state/stored_form.h"
 
 namespace rejoin {
 
@@ -59,17 +58,12 @@ bool has_writes_since(const Node& node, const std::vector<Sequence>& since) {
 
 }  // namespace
 
-Pager::Pager(Store& store, const Paging& paging)
-    : store_(store),
-      tree_(store.tree),
-      source_(paging.source),
-      cache_(paging.cache),
-      index_(*source_, store.writers, cache_->journal_keys_min),
-      segments_(store.segments.emplace(paging, store.writers, store.memos)),
-      scores_(store, *source_) {
+Pager::Pager(State& state, const Paging& paging)
+    : UnitTable(state.tree, state.writers, paging),
+      state_(state),
+      segments_(state.segments.emplace(paging, state.writers, state.memos)) {
   tree_.set_loader(this);
-  store_.cells.set_pager(this);
-  store_.expiries.set_pager(this);
+  state_.cells.set_units(this);
   tree_.node(NodeTree::root).split = true;
 }
 
@@ -89,12 +83,12 @@ void Pager::open(const RootSummary& root, std::string_view header) {
   unindexed_ = index_.saved_clock();
   total_content_ = root.content_bytes;
   if (root.had_bounded_counter) tree_.note_bounded_counter();
-  ExpiryIndex& expiries = store_.expiries.index();
+  ExpiryIndex& expiries = state_.expiries.index();
   if (root.header == RootSummary::hash_of(header, true)) expiries.open(*source_);
   const StoredCells cells = read_unit({});
   if (Status built = build(NodeTree::root, without_summary(cells)); !built) fail(built.error());
-  store_.cells.hash = root.state;
-  store_.cells.set_touch_count(root.touches);
+  state_.cells.hash = root.state;
+  state_.cells.set_touch_count(root.touches);
   tree_.node(NodeTree::root).live = static_cast<std::uint32_t>(root.live);
   set_partial(NodeTree::root, true);
   are_reserved_resident_ = false;
@@ -105,12 +99,12 @@ void Pager::preload() {
   load_below(NodeTree::root);
   tree_.for_each([&](NodeIndex index) {
     with_existing_sequence(tree_.node(index), [&](const auto& sequence) {
-      if (sequence.loader()) loaded_hash_ += sequence.hash(store_.cells.context_of(index));
+      if (sequence.loader()) loaded_hash_ += sequence.hash(state_.cells.context_of(index));
     });
   });
-  if (loaded_hash_ != store_.cells.hash) {
+  if (loaded_hash_ != state_.cells.hash) {
     throw_corrupt("its cells hash to " + loaded_hash_.to_string() +
-                  ", but the checkpoint recorded the state hash " + store_.cells.hash.to_string());
+                  ", but the checkpoint recorded the state hash " + state_.cells.hash.to_string());
   }
 }
 
@@ -196,7 +190,7 @@ std::optional<std::pair<Step, std::string>> Pager::stored_child(NodeIndex parent
 
 void Pager::fail(Error error) const {
   exclude_readers();
-  store_.memos.invalidate_in_use();
+  state_.memos.invalidate_in_use();
   throw LoadError(std::move(error));
 }
 
@@ -242,26 +236,26 @@ NodeIndex Pager::add_unit(NodeIndex parent, const Step& step,
 
 // The totals of the document already include these cells, so what loading adds is taken back.
 Status Pager::build(NodeIndex top, std::span<const Document::StoredCell> cells) {
-  const StateHash hash = store_.cells.hash;
-  const std::size_t touches = store_.cells.touch_count();
+  const StateHash hash = state_.cells.hash;
+  const std::size_t touches = state_.cells.touch_count();
   const std::size_t doomed = tree_.doomed_count();
-  const Cells::Awaiting awaiting = store_.cells.awaiting();
-  const UndoLog::Pause pause(store_.undo);
+  const Cells::Awaiting awaiting = state_.cells.awaiting();
+  const UndoLog::Pause pause(state_.undo);
   is_building_ = true;
   Status status;
   WriteIndex::NewItems items;
   for (const Document::StoredCell& cell : cells) {
-    if (status) status = place_cell(store_, cell.key, cell.bytes, items);
+    if (status) status = place_cell(state_, cell.key, cell.bytes, items);
   }
-  if (Status whole = check_orphans(store_); status) status = std::move(whole);
+  if (Status whole = check_orphans(state_); status) status = std::move(whole);
   is_building_ = false;
 
-  store_.cells.shrink_awaiting(awaiting);  // stored tombstones wait in the garbage queue
+  state_.cells.shrink_awaiting(awaiting);  // stored tombstones wait in the garbage queue
   tree_.forget_doomed(doomed);
-  loaded_hash_ += store_.cells.hash;
+  loaded_hash_ += state_.cells.hash;
   loaded_hash_ -= hash;
-  store_.cells.hash = hash;
-  store_.cells.set_touch_count(touches);
+  state_.cells.hash = hash;
+  state_.cells.set_touch_count(touches);
   for (NodeIndex i = tree_.node(top).parent; i != no_node; i = tree_.node(i).parent) {
     tree_.node(i).live -= tree_.node(top).live;
   }
@@ -346,7 +340,7 @@ void Pager::note_name_loaded(NodeIndex parent, const Value& key) {
 // Until the map of expiries is first split, their index is built from it, so it stays in memory.
 bool Pager::is_unindexed_expiry_map(NodeIndex parent, const Step& step) const {
   return parent == NodeTree::root && step.type == Type::map && step.key.contents() == expiry_map &&
-         !store_.expiries.index().is_stored();
+         !state_.expiries.index().is_stored();
 }
 
 // ---- On demand ----
@@ -377,7 +371,7 @@ void Pager::load_name(NodeIndex parent, const Value& key) {
     for (std::uint8_t number = 1; is_known_type(number); ++number) {
       if (types[number]) tree_.find_child(parent, Type{number}, key);
     }
-  } else if (!store_.undo.is_open()) {
+  } else if (!state_.undo.is_open()) {
     return;
   }
   note_name_loaded(parent, key);
@@ -541,7 +535,7 @@ std::vector<NodeIndex> Pager::load_since(const std::vector<Sequence>& since) {
     if (index == no_node) return false;
     const bool is_new = has_writes_since(tree_.node(index), since);
     if (is_new) nodes.push_back(index);
-    return is_new || has_removals_since(tree_.node(index), store_.cells, since);
+    return is_new || has_removals_since(tree_.node(index), state_.cells, since);
   };
   std::vector<std::string> keys;
   const bool is_complete = index_.for_each_entry_since(since, [&](JournalEntry& entry) {

@@ -14,17 +14,11 @@
 #include <unordered_map>
 #include <vector>
 
-#include "nodes/node_tree.h"
-#include "paging/checkpoint_index.h"
-#include "paging/garbage_sweep.h"
-#include "paging/pool_allocator.h"
-#include "paging/score_index.h"
-#include "segments/segment_cache.h"
+#include "index/unit_table.h"
+#include "state/state.h"
 #include "values/function_ref.h"
 
 namespace rejoin {
-
-class Store;
 
 // Appends the cells of the unit at `key` to `cells`, up to its summary if it is a split map, and
 // adds their memory to `bytes`. `limit_exceeded` if that comes to more than `bytes_max`.
@@ -37,26 +31,21 @@ using TypeSet = std::bitset<32>;
 Result<TypeSet> read_stored_types(ScanFrom scan, std::string_view map);
 
 // Functions that load throw LoadError, and leave the state unchanged.
-class Pager final : public ChildLoader {
+class Pager final : public ChildLoader, public UnitTable {
  public:
-  Pager(Store& store, const Paging& paging);
+  Pager(State& state, const Paging& paging);
   ~Pager() override;
   Pager(const Pager&) = delete;
   Pager& operator=(const Pager&) = delete;
 
-  CheckpointIndex& index() { return index_; }
-  GarbageSweep& garbage() { return garbage_; }
-  ScoreIndex& scores() { return scores_; }
-  const std::shared_ptr<CellSource>& source() const { return source_; }
-  CellCache& cache() const { return *cache_; }
   void count_in(std::shared_ptr<CellCache> cache) {
     segments_.count_in(cache);
     cache_ = std::move(cache);
   }
-  // Call it before a read changes anything, and before it relies on what is resident (ReadGate).
-  bool exclude_readers() const { return cache_->gate != nullptr && cache_->gate->exclude_others(); }
+  bool exclude_readers() const override {
+    return cache_->gate != nullptr && cache_->gate->exclude_others();
+  }
   bool has_evicted() const { return partial_maps_ > 0 || segments_.has_stubs(); }
-  bool has_unsaved() const { return !unsaved_.empty(); }
   std::size_t resident_bytes() const { return counted_bytes_ + segments_.bytes(); }
   std::size_t total_bytes() const;
 
@@ -81,12 +70,9 @@ class Pager final : public ChildLoader {
   // Shows every node at and below `index` to `is_wanted`. A unit that was evicted stays in memory
   // only if one of its nodes is wanted.
   bool load_matching(NodeIndex index, FunctionRef<bool(NodeIndex)> is_wanted);
-  // Visits the live evicted children of a map whose names are not less than `from`, by name and
-  // type, up to the first stored name for which `is_end` holds. Each is in memory only during its
-  // visit.
   void visit_evicted(NodeIndex parent, std::string_view from,
                      FunctionRef<bool(std::string_view)> is_end,
-                     FunctionRef<void(NodeIndex)> visit);
+                     FunctionRef<void(NodeIndex)> visit) override;
 
   // For a Prefetch: the keys of the first units on a path that must be read from the source.
   struct Evicted {
@@ -109,36 +95,12 @@ class Pager final : public ChildLoader {
 
   // ---- Checkpoints and eviction (eviction.cpp) ----
 
-  void note_change(NodeIndex index);
-  void note_deleted(const std::string& key);
-  bool is_deleted(const std::string& key) const { return deleted_.contains(key); }
-  void note_removal(NodeIndex index);  // before the tree removes an empty node
-  void note_renumbering();             // numbers of replicas were freed
-  void recount();                      // updates the CellCache
+  void note_renumbering();  // numbers of replicas were freed
   StoredCells checkpoint(const std::string& header, const StoredCells& dirty_cells);
   void confirm_checkpoint();
   std::size_t evict(std::size_t bytes);
 
  private:
-  struct Size {
-    std::size_t content = 0;
-    std::size_t nodes = 0;
-    bool has_segments = false;  // which the SegmentCache counts
-
-    std::size_t bytes() const { return content + nodes * node_overhead_bytes; }
-  };
-
-  struct Unit {
-    Size size;                   // when it was last measured; of a split map, without children
-    std::uint32_t live = 0;      // at that time
-    std::uint64_t saved_in = 0;  // the checkpoint that has its last change
-    bool is_unsaved = false;
-    bool is_queued = false;
-  };
-
-  using Units = std::unordered_map<NodeIndex, Unit, std::hash<NodeIndex>, std::equal_to<>,
-                                   PoolAllocator<std::pair<const NodeIndex, Unit>>>;
-
   // The types of a name that the source lacks.
   struct Absence {
     NodeRef parent;
@@ -170,7 +132,6 @@ class Pager final : public ChildLoader {
 
   bool is_unindexed_expiry_map(NodeIndex parent, const Step& step) const;
   Size measure(NodeIndex top) const;
-  void resize(Unit& unit, Size size);
   void save_unit(NodeIndex top, StoredCells& summaries);
   void remove_vacant_maps();
   void enqueue(NodeIndex top);
@@ -181,22 +142,11 @@ class Pager final : public ChildLoader {
   void drop_nodes(NodeIndex index);
   void drop_stale_references();
 
-  Store& store_;
-  NodeTree& tree_;
-  const std::shared_ptr<CellSource> source_;
-  std::shared_ptr<CellCache> cache_;
-  CheckpointIndex index_;
+  State& state_;
   SegmentCache& segments_;
-  GarbageSweep garbage_;
-  ScoreIndex scores_;
 
-  Units units_;                // looked up, never iterated
-  std::deque<NodeRef> queue_;  // candidates for eviction, in CLOCK order
-  std::vector<NodeRef> unsaved_;
-  std::vector<NodeRef> saving_;  // in the pending checkpoint
-  // Cells that the source may still show, with the checkpoint that deletes each.
-  std::map<std::string, std::uint64_t, std::less<>> deleted_;
-  std::vector<std::string> deleted_summaries_;
+  std::deque<NodeRef> queue_;                            // candidates for eviction, in CLOCK order
+  std::vector<NodeRef> saving_;                          // in the pending checkpoint
   std::vector<std::optional<Absence>> absent_;           // a direct-mapped cache
   std::unordered_map<NodeIndex, TypeSet> stored_types_;  // of partial maps; looked up only
   // A host looks for the root's reserved children after every change, which must not need the disk.
@@ -208,11 +158,7 @@ class Pager final : public ChildLoader {
   std::vector<Sequence> unindexed_;  // by replica number
 
   std::size_t partial_maps_ = 0;
-  std::size_t resident_content_ = 0;
-  std::size_t total_content_ = 0;
-  std::size_t counted_bytes_ = 0;  // this document's share of CellCache::bytes
-  std::size_t dropped_nodes_ = 0;  // since drop_stale_references()
-  StateHash loaded_hash_;          // of all cells that were loaded
+  StateHash loaded_hash_;  // of all cells that were loaded
   bool is_building_ = false;
   std::vector<NodeRef>* loaded_in_visit_ = nullptr;
 };

@@ -4,14 +4,15 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
-#include "expiry/copy.h"
-#include "expiry/timetable.h"
 #include "rebase/holding.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/types/map_walk.h"
+#include "types/expiry/copy.h"
+#include "types/expiry/timetable.h"
+#include "types/remove_cells.h"
 #include "types/view_access.h"
 
 namespace rejoin {

@@ -6,8 +6,8 @@
 #include <set>
 #include <utility>
 
-#include "names/superseded.h"
 #include "rebase/holding.h"
+#include "rebase/superseded.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/reserved.h"
 #include "types/view_access.h"

@@ -4,9 +4,9 @@
 #include <map>
 #include <utility>
 
+#include "copies/cell_hasher.h"
 #include "host/repair.h"
 #include "nodes/node_paths.h"
-#include "paging/cell_hasher.h"
 #include "paging/pager.h"
 #include "rejoin/crdt/reserved.h"
 #include "types/view_access.h"

@@ -1,8 +1,9 @@
 #include <utility>
 
-#include "document/stored_form.h"
+#include "host/paging.h"
 #include "host/repair.h"
 #include "nodes/node_paths.h"
+#include "state/stored_form.h"
 #include "types/view_access.h"
 
 namespace rejoin {
@@ -48,6 +49,22 @@ Result<CopyPage> copy_from(const Delta& state, const Paging& paging) {
   return page;
 }
 
+Delta difference(const Document& document, const Document& other) {
+  Delta delta;
+  if (other.includes(document.clock_with_retired())) {
+    delta.clock = document.clock();
+    delta.retired_hash = document.retired_hash();
+  } else if (other.includes(document.retired())) {
+    Clock base = other.clock_with_retired();
+    base.meet(document.clock());
+    delta = document.delta_since(base);
+  } else {
+    delta = document.whole();
+  }
+  delta.retired = document.retired();
+  return delta;
+}
+
 Status join_difference(const Document& document, Document& other) {
   Delta delta;
   REJOIN_TRY(catch_load_error([&] { delta = difference(document, other); }));
@@ -71,6 +88,12 @@ void replace_document(Document& document, Document successor) {
   after.expiries.set_time(before.expiries.now());
   after.changed.add(NodeTree::root);
   document = std::move(successor);
+}
+
+Status adopt_copy(Document& document, Document copy) {
+  REJOIN_TRY(join_difference(document, copy));
+  replace_document(document, std::move(copy));
+  return {};
 }
 
 }  // namespace rejoin

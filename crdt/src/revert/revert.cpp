@@ -5,15 +5,16 @@
 #include <optional>
 #include <utility>
 
+#include "cells/counter_sum.h"
 #include "cells/element_key.h"
 #include "cells/tree_place.h"
-#include "expiry/removal_marks.h"
 #include "names/name.h"
+#include "nodes/scores.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/types/tree.h"
 #include "revert/changes.h"
-#include "types/counter_sum.h"
-#include "types/sorted_set/scores.h"
+#include "types/expiry/removal_marks.h"
+#include "types/expiry/timetable.h"
 
 namespace rejoin {
 namespace {
@@ -76,7 +77,7 @@ class Reverting {
       if (Status status = apply(*past.changes); !status.ok()) return status;
     }
     report_void_moves();
-    return RemovalMarks(store_).revert(event, redo);
+    return revert_removal_marks(store_, event, redo);
   }
 
   // Has the event say what it did. It touches all places of the other one, also where there was
@@ -317,7 +318,7 @@ class Reverting {
     const auto& parts = std::get<CounterEntries>(store_.tree.node(member).cell);
     if (!sums.to.is_there && std::ranges::none_of(parts, is_new)) {
       store_.writes.counter_reset(member);
-    } else if (!add_to_score(store_, member, sums.to.score - sums.from.score)) {
+    } else if (!store_.writes.score_add(member, sums.to.score - sums.from.score)) {
       keep(change, "the score would not be finite");
     }
     return {};

@@ -7,7 +7,7 @@
 #include "cells/effect.h"
 #include "cells/element_key.h"
 #include "document/event_applier.h"
-#include "types/sorted_set/scores.h"
+#include "nodes/scores.h"
 #include "types/view_access.h"
 #include "values/utf8.h"
 

@@ -5,6 +5,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "formats/cell_source.h"
 #include "segments/segment_codec.h"
 #include "segments/segments.h"
 #include "segments/summaries.h"

@@ -1,10 +1,12 @@
 #include "segments/segment_codec.h"
 
+#include <algorithm>
 #include <array>
 #include <tuple>
 
 #include "cells/effect.h"
-#include "paging/index_cells.h"
+#include "formats/stored_header.h"
+#include "nodes/node_paths.h"
 
 namespace rejoin {
 
@@ -12,7 +14,6 @@ namespace {
 
 // No varint begins like this, so it differs from the start of any other cell.
 constexpr std::string_view directory_mark("\x80\0", 2);
-constexpr std::size_t segment_suffix_bytes = 10;  // a zero, the number, and an `s`
 constexpr std::uint64_t summarized_count_max = std::uint64_t{1} << 48;
 
 std::array<bool*, 6> flags_of(SegmentEntry& entry) {
@@ -83,24 +84,6 @@ void decode_entry(CellReaders& in, SegmentEntry& entry) {
 
 }  // namespace
 
-std::string segment_key(std::string_view sequence_key, std::uint64_t number) {
-  std::string key(sequence_key);
-  key += '\0';
-  for (int shift = 56; shift >= 0; shift -= 8) key += static_cast<char>(number >> shift);
-  return key + 's';
-}
-
-std::string_view without_segment(std::string_view key) {
-  if (key.size() <= segment_suffix_bytes || !key.ends_with('s')) return key;
-  const std::string_view sequence = key.substr(0, key.size() - segment_suffix_bytes);
-  if (key[sequence.size()] != '\0') return key;
-  std::string_view rest = sequence;
-  while (const std::size_t length = step_length(rest)) rest.remove_prefix(length);
-  return rest.empty() ? sequence : key;
-}
-
-bool is_segment_key(std::string_view key) { return without_segment(key).size() < key.size(); }
-
 bool lists_segments(std::string_view bytes) {
   return without_removals(bytes).starts_with(directory_mark);
 }
@@ -135,6 +118,26 @@ bool parse_stored_cell(std::string_view bytes, Type type, Type parent, std::uint
   }
   return decode_cell(column, type, parent, out) && decode_pins(column, type, out.sequence) &&
          (out.segments.empty() || out.sequence.pieces.empty());
+}
+
+Status decode_stored_cell(std::string_view key, std::string_view bytes, const Writers& writers,
+                          std::vector<Step>& steps, DecodedCell& cell) {
+  if (!decode_stored_key(without_segment(key), steps)) {
+    return make_error(ErrorCode::corrupt, "stored cell: its key cannot be parsed");
+  }
+  const Type type = steps.empty() ? Type::map : steps.back().type;
+  const Type parent = steps.size() < 2 ? Type::map : steps[steps.size() - 2].type;
+  if (!parse_stored_cell(bytes, type, parent, writers.size(), cell)) {
+    return make_error(ErrorCode::corrupt, "stored cell cannot be parsed", Path(steps).to_string());
+  }
+  bool beyond = !std::ranges::all_of(cell.subtree_removals, [&](const StoredRemoval& removal) {
+    return is_plausible(removal, steps, writers);
+  });
+  cell.for_each_dot([&](ReplicaIndex& r, Sequence s) { beyond |= s > writers[r].clock; });
+  if (!beyond) return {};
+  return make_error(ErrorCode::corrupt,
+                    "stored cell contains a write that the stored clock does not cover",
+                    Path(steps).to_string());
 }
 
 }  // namespace rejoin

@@ -5,18 +5,20 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
-#include "cells/cell_codec.h"
+#include "formats/cell_codec.h"
 #include "host/paging.h"
 
 namespace rejoin {
-
-// The keys of segments lie between that of their sequence and those of the cells below it.
-std::string segment_key(std::string_view sequence_key, std::uint64_t number);
 
 std::string encode_stored_sequence(const DecodedCell& cell, Type type);
 // For a stored cell of any type. Replica numbers must be below `replicas`.
 bool parse_stored_cell(std::string_view bytes, Type type, Type parent, std::uint64_t replicas,
                        DecodedCell& out);
+// Fills `steps` and `cell`. Replica numbers are those of `writers`, whose clock must cover the
+// cell.
+Status decode_stored_cell(std::string_view key, std::string_view bytes, const Writers& writers,
+                          std::vector<Step>& steps, DecodedCell& cell);
 
 }  // namespace rejoin

@@ -5,7 +5,7 @@
 #include <span>
 #include <string_view>
 
-#include "cells/cell_codec.h"
+#include "formats/cell_codec.h"
 
 namespace rejoin {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "rejoin/crdt/assert.h"
-#include "store/writers.h"
+#include "writers/writers.h"
 
 namespace rejoin {
 

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "cells/element_id.h"
 #include "values/function_ref.h"
+#include "writers/element_id.h"
 
 namespace rejoin {
 

@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "cells/element_id.h"
+#include "writers/element_id.h"
 
 namespace rejoin {
 

@@ -1,65 +1,43 @@
-// A document: its parts, each with what it alone knows. docs/internals/kernel.md explains the
-// design and what it was chosen against.
-//
-// Cost a cell: one Node (136 bytes, one entry in place), 12 to 24 bytes of hash table, and 16
-// bytes of index an entry. A write costs one table look-up a new path step, two entry hashes, and
-// one append to the index.
+// A document as the data types see it: its state, which is loaded on demand and changed by local
+// writes. docs/internals/kernel.md explains the design and what it was chosen against.
 #pragma once
 
 #include <memory>
-#include <optional>
-#include <set>
-#include <string>
-#include <vector>
+#include <nlohmann/json_fwd.hpp>
 
-#include "nodes/node_tree.h"
+#include "paging/garbage_sweep.h"
 #include "paging/pager.h"
-#include "store/cells.h"
-#include "store/changed_nodes.h"
-#include "store/expiries.h"
-#include "store/memos.h"
-#include "store/undo_log.h"
-#include "store/write_index.h"
-#include "store/writers.h"
-#include "types/assignments.h"
+#include "state/state.h"
+#include "store/overruled.h"
 #include "writes/local_writes.h"
 
 namespace rejoin {
 
-class Store {
+class Store : public State {
  public:
-  explicit Store(ReplicaId self) : writers(self) {}
-  Store(const Store&) = delete;
-  Store& operator=(const Store&) = delete;
+  // Resolving a conflict reads or removes whole values of any type, so the Document supplies that
+  // from the layers above. Neither is called where nothing conflicts or is replaced.
+  struct Resolvers {
+    void (*displace_others)(Store&, NodeIndex, WriteIntent);         // types/replacement.h
+    nlohmann::json (*element_json)(Store&, NodeIndex, std::size_t);  // json/excerpting.h
+  };
 
-  // Of a paged document. It must outlive the sequences.
-  std::optional<SegmentCache> segments;
+  Store(ReplicaId self, Resolvers given) : State(self), resolvers(given) {}
 
-  Writers writers;                                   // who wrote, and what was seen of them
-  NodeTree tree;                                     // where things are
-  WriteIndex written{tree, writers};                 // who wrote where
-  Memos memos{tree};                                 // what was worked out of them
-  ChangedNodes changed{tree};                        // for watchers
-  UndoLog undo;                                      // of the open transaction
-  Expiries expiries{tree, writers, memos, changed};  // what is held, and not shown
-  Cells cells{tree, writers, memos, changed, undo, expiries};  // what is there
-  LocalWrites writes{*this};                                   // how this replica changes it
+  const Resolvers resolvers;
+  std::unique_ptr<Pager> pager;  // null unless the document is paged
+  GarbageSweep garbage;          // of a paged document
+  // How this replica changes it.
+  LocalWrites writes{*this, pager, [this](NodeIndex cell, WriteIntent intent) {
+                       resolvers.displace_others(*this, cell, intent);
+                     }};
   OverruledCache overruled;
 
-  // While it is loaded: nodes below a list that did not have their element when they came.
-  std::vector<NodeIndex> maybe_orphans;
-  // While a document that is not paged is loaded: heads and segments. Afterwards: the segments
-  // that the next change of their sequence deletes.
-  StoredCells unjoined;
-  std::set<std::string> stale_segments;
-
-  std::unique_ptr<Pager> pager;  // null unless the document is paged
   bool has_evicted() const { return pager && pager->has_evicted(); }
   // For a read that must not see another reader's loads halfway (Pager::exclude_readers()).
   void exclude_readers() const {
     if (has_evicted()) pager->exclude_readers();
   }
-  SegmentCache* segment_cache() { return segments ? &*segments : nullptr; }
 };
 
 // Base of those who do one kind of work on a document: what they have at hand.

@@ -8,7 +8,6 @@
 #include <tuple>
 #include <utility>
 
-#include "json/excerpting.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/json.h"
 #include "types/elements.h"
@@ -228,7 +227,7 @@ class OverruledFinder {
   // Two insertions are concurrent if no record contains both. Each repeats at most one other.
   bool is_repeated(std::size_t position, Witnesses witnesses) {
     std::map<Witnesses, std::size_t>& kept =
-        kept_[json_text(element_json(store_, list_, position))];
+        kept_[json_text(store_.resolvers.element_json(store_, list_, position))];
     const auto match = std::ranges::find_if(kept, [&](const auto& group) {
       return std::ranges::equal(group.first, witnesses, [](bool a, bool b) { return !(a && b); });
     });
@@ -253,22 +252,6 @@ class OverruledFinder {
 };
 
 }  // namespace
-
-bool OverruledElements::contains(std::size_t position) const {
-  return std::ranges::binary_search(positions, position);
-}
-
-std::size_t OverruledElements::position_of(std::size_t index) const {
-  const auto after = std::ranges::partition_point(positions, [&](const std::size_t& position) {
-    return position - static_cast<std::size_t>(&position - positions.data()) <= index;
-  });
-  return index + static_cast<std::size_t>(after - positions.begin());
-}
-
-std::size_t OverruledElements::index_of(std::size_t position) const {
-  return position - static_cast<std::size_t>(std::ranges::lower_bound(positions, position) -
-                                             positions.begin());
-}
 
 Overruled find_overruled(Store& store, NodeIndex list) {
   if (!may_have_overruled(store.tree.node(list))) return nullptr;

@@ -6,50 +6,18 @@
 // and the next write to the list removes them.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
-#include <map>
-#include <memory>
-#include <mutex>
-#include <vector>
 
-#include "nodes/node.h"
 #include "rejoin/crdt/result.h"
+#include "store/store.h"
 
 namespace rejoin {
-
-class Store;
-
-// Positions count all live elements, and indexes only those that are shown.
-struct OverruledElements {
-  // An array that has lost to a concurrent one.
-  struct Array {
-    Dot first;
-    HybridTime time;
-    std::vector<std::size_t> positions;
-  };
-
-  std::vector<std::size_t> positions;  // ascending; of those arrays, and of repeated insertions
-  std::vector<Array> arrays;
-
-  bool contains(std::size_t position) const;
-  std::size_t position_of(std::size_t index) const;
-  std::size_t index_of(std::size_t position) const;
-};
-using Overruled = std::shared_ptr<const OverruledElements>;
 
 // Null if no element is overruled. No edits of the list may be waiting.
 Overruled find_overruled(Store& store, NodeIndex list);
 inline bool may_have_overruled(const Node& node) {
   return node.type == Type::list && std::get<Entries>(node.cell).size() > 1;
 }
-
-// The results of find_overruled() for one state. Readers may use it concurrently.
-struct OverruledCache {
-  std::mutex mutex;
-  StateHash state;
-  std::map<NodeRef, Overruled> lists;
-};
 
 // Removes the overruled elements, so that positions and indexes agree.
 Status remove_overruled(Store& store, NodeIndex list);

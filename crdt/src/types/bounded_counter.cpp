@@ -7,10 +7,10 @@
 #include <string>
 #include <utility>
 
+#include "cells/counter_sum.h"
 #include "host/hosting.h"
 #include "rejoin/crdt/types/map.h"
 #include "store/store.h"
-#include "types/counter_sum.h"
 #include "types/view_access.h"
 
 namespace rejoin {

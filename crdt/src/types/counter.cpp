@@ -1,9 +1,9 @@
 #include "rejoin/crdt/types/counter.h"
 
+#include "cells/counter_sum.h"
 #include "names/name.h"
 #include "rejoin/crdt/types/register.h"
 #include "store/store.h"
-#include "types/counter_sum.h"
 
 namespace rejoin {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "cells/latest.h"
 #include "store/store.h"
-#include "types/latest.h"
 
 namespace rejoin {
 
@@ -12,7 +12,7 @@ bool FlagView::get() const {
   if (i == no_node) return false;
   const Node& n = store_->tree.node(i);
   const Entries& entries = std::get<Entries>(n.cell);
-  if (n.type == Type::reg) return latest(*store_, entries)->value.as_bool();
+  if (n.type == Type::reg) return latest(store_->writers, entries)->value.as_bool();
   if (n.type == Type::enable_flag) return !entries.empty();
   return !entries.empty() && std::all_of(entries.begin(), entries.end(),
                                          [](const Entry& e) { return e.value.as_bool(); });

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <array>
 
-#include "expiry/timetable.h"
-#include "names/replacement.h"
-#include "types/counter_sum.h"
+#include "cells/counter_sum.h"
+#include "types/expiry/timetable.h"
+#include "types/replacement.h"
 #include "types/view_access.h"
 
 namespace rejoin {

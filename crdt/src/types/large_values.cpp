@@ -5,12 +5,12 @@
 #include <utility>
 #include <vector>
 
-#include "expiry/timetable.h"
 #include "names/name.h"
 #include "nodes/node_paths.h"
 #include "rejoin/crdt/types/set.h"
 #include "rejoin/crdt/types/sorted_set.h"
 #include "segments/summaries.h"
+#include "types/expiry/timetable.h"
 #include "types/view_access.h"
 
 namespace rejoin {

@@ -1,10 +1,11 @@
 #include "rejoin/crdt/types/list.h"
 
+#include "cells/latest.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/types/map.h"
+#include "types/assignments.h"
 #include "types/cursors.h"
 #include "types/elements.h"
-#include "types/latest.h"
 
 namespace rejoin {
 

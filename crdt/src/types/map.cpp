@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "expiry/timetable.h"
 #include "host/hosting.h"
-#include "names/replacement.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/types/map_walk.h"
 #include "store/store.h"
+#include "types/expiry/timetable.h"
+#include "types/remove_cells.h"
+#include "types/replacement.h"
 #include "types/view_access.h"
 
 namespace rejoin {

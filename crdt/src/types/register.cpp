@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <cmath>
 
+#include "cells/latest.h"
 #include "names/name.h"
 #include "rejoin/crdt/limits.h"
 #include "store/store.h"
 #include "types/check.h"
-#include "types/latest.h"
 
 namespace rejoin {
 
@@ -78,7 +78,7 @@ std::optional<Value> RegisterView::get() const {
           const std::strong_ordering order = compare_numerically(a.value, b.value);
           return n.type == Type::max_register ? order < 0 : order > 0;
         }
-        return is_earlier(*store_, a, b);
+        return is_earlier(store_->writers, a, b);
       });
   return best->value;
 }

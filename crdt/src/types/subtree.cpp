@@ -1,10 +1,10 @@
 #include "rejoin/crdt/types/subtree.h"
 
-#include "expiry/copy.h"
-#include "expiry/timetable.h"
+#include "index/index_cells.h"
 #include "names/name.h"
-#include "paging/index_cells.h"
 #include "segments/segments.h"
+#include "types/expiry/copy.h"
+#include "types/expiry/timetable.h"
 #include "types/view_access.h"
 #include "values/function_ref.h"
 

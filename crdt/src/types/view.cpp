@@ -1,10 +1,10 @@
-#include "expiry/timetable.h"
-#include "names/replacement.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/types/cell.h"
 #include "store/store.h"
 #include "types/check.h"
+#include "types/expiry/timetable.h"
+#include "types/replacement.h"
 #include "types/view_access.h"
 
 namespace rejoin {

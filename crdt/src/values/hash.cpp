@@ -5,8 +5,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "nodes/hash_input.h"
 #include "rejoin/crdt/hex.h"
+#include "values/hash_input.h"
 
 namespace rejoin {
 

@@ -1,29 +1,32 @@
 #include "writes/local_writes.h"
 
 #include <algorithm>
+#include <bit>
+#include <cmath>
 #include <functional>
 #include <utility>
 #include <vector>
 
 #include "cells/key_limit.h"
-#include "document/subtree_remover.h"
-#include "names/replacement.h"
 #include "nodes/node_paths.h"
+#include "nodes/scores.h"
 #include "rejoin/crdt/limits.h"
-#include "store/store.h"
+#include "state/subtree_remover.h"
 #include "writes/open_event.h"
 
 namespace rejoin {
 
-LocalWrites::LocalWrites(Store& store)
-    : store_(store),
-      tree_(store.tree),
-      writers_(store.writers),
-      written_(store.written),
-      memos_(store.memos),
-      changed_(store.changed),
-      undo_(store.undo),
-      cells_(store.cells),
+LocalWrites::LocalWrites(State& state, const std::unique_ptr<Pager>& pager, Displace displace)
+    : state_(state),
+      pager_(pager),
+      displace_(std::move(displace)),
+      tree_(state.tree),
+      writers_(state.writers),
+      written_(state.written),
+      memos_(state.memos),
+      changed_(state.changed),
+      undo_(state.undo),
+      cells_(state.cells),
       event_(std::make_unique<OpenEvent>()) {}
 
 LocalWrites::~LocalWrites() = default;
@@ -130,7 +133,7 @@ void LocalWrites::encode_origins(ElementId left, ElementId right, Writer& out) {
 void LocalWrites::displace_for(NodeIndex written) {
   const NodeIndex claimant = std::exchange(claimant_, no_node);
   while (written != no_node && written != claimant) written = tree_.node(written).parent;
-  if (written == claimant) displace_others(store_, claimant, claim_intent_);
+  if (written == claimant) displace_(claimant, claim_intent_);
 }
 
 Sequence LocalWrites::begin_write(EffectKind kind, NodeIndex index, Sequence dots) {
@@ -238,6 +241,17 @@ void LocalWrites::counter_write(NodeIndex index, std::int64_t total,
   cells_.subsume_touches(index, writers_.own());
 }
 
+bool LocalWrites::score_add(NodeIndex member, double amount, double start) {
+  const auto& parts = std::get<CounterEntries>(tree_.node(member).cell);
+  const auto* own = std::ranges::find(parts, writers_.own(), &CounterEntry::replica);
+  const bool continues = own != parts.end() && own->live();
+  const double total = (continues ? score_of_bits(own->total) : start) + amount;
+  if (!std::isfinite(total)) return false;
+  counter_write(member, std::bit_cast<std::int64_t>(total),
+                continues ? std::nullopt : std::optional(std::bit_cast<std::int64_t>(start)));
+  return true;
+}
+
 void LocalWrites::counter_reset(NodeIndex index, std::optional<ReplicaIndex> only) {
   const Sequence sequence = begin_write(EffectKind::counter_reset, index);
   cells_.save_cell(index);
@@ -282,8 +296,8 @@ Clock LocalWrites::removal_clock(NodeIndex index, bool keep_self) {
 
 void LocalWrites::remove_subtree(NodeIndex index, bool keep_self) {
   honour_claim(index);
-  if (store_.has_evicted()) {
-    store_.pager->load_for_removal(index, std::vector(writers_.size(), limits::sequence_max));
+  if (pager_ && pager_->has_evicted()) {
+    pager_->load_for_removal(index, std::vector(writers_.size(), limits::sequence_max));
   }
   // A counter's entry cannot be split by a clock: what is removed of it is said explicitly.
   std::vector<NodeIndex> counters;
@@ -310,7 +324,7 @@ bool LocalWrites::remove_first_entries(NodeIndex log, std::size_t count) {
   tree_.node(log).extra->list->for_each_live(0, count, [&](const ListSequence::Piece& piece) {
     clock.advance({writers_.id(piece.id.replica), piece.id.sequence + (piece.count - 1)});
   });
-  if (store_.has_evicted()) store_.pager->load_for_removal(log, writers_.dense(clock));
+  if (pager_ && pager_->has_evicted()) pager_->load_for_removal(log, writers_.dense(clock));
   write_removal(log, true, std::move(clock));
   return true;
 }
@@ -321,7 +335,7 @@ void LocalWrites::write_removal(NodeIndex index, bool keep_self, Clock clock) {
   out.varint(keep_self ? 1 : 0);
   out.varint(clock.size());
   for (const auto& [id, last] : clock) encode_dot({writers_.find(id), last}, out);
-  SubtreeRemover(store_).remove({{writers_.own(), sequence}, index, std::move(clock), keep_self});
+  SubtreeRemover(state_).remove({{writers_.own(), sequence}, index, std::move(clock), keep_self});
 }
 
 }  // namespace rejoin

@@ -13,27 +13,25 @@
 
 #include "cells/effect.h"
 #include "nodes/node_tree.h"
+#include "paging/pager.h"
 #include "rejoin/api/transaction.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/document.h"
 #include "sequence/sequence.h"
-#include "store/cells.h"
-#include "store/changed_nodes.h"
-#include "store/memos.h"
-#include "store/undo_log.h"
-#include "store/write_index.h"
-#include "store/writers.h"
+#include "state/state.h"
 
 namespace rejoin {
 
-class Store;
 struct OpenEvent;
 template <class Buffer>
 class Hunks;
 
 class LocalWrites {
  public:
-  explicit LocalWrites(Store& store);
+  // Removes what a claimed cell replaces.
+  using Displace = std::function<void(NodeIndex, WriteIntent)>;
+
+  LocalWrites(State& state, const std::unique_ptr<Pager>& pager, Displace displace);
   ~LocalWrites();
 
   // ---- Transactions ----
@@ -46,7 +44,7 @@ class LocalWrites {
   std::size_t size() const;
   std::size_t encoded_bytes() const;  // of the effects so far, except for waiting text
   HybridTime time() const;            // of the open one
-  std::vector<Written> so_far();
+  std::optional<Event> so_far();  // its effects, without a header; unset if it has none
   bool removes_expiries_at_once = false;  // of the open one (hosting.h)
   // Of the next write; waiting edits take theirs first.
   Dot next_dot() {
@@ -66,7 +64,7 @@ class LocalWrites {
   Status check_room(NodeIndex index, std::span<const Value> values) const;
   Status check_depth(std::size_t depth, NodeIndex at) const;
 
-  // ---- Replacing other types (names/replacement.h) ----
+  // ---- Replacing other types (types/replacement.h) ----
   void claim(NodeIndex cell, WriteIntent intent) {
     claimant_ = cell;
     claim_intent_ = intent;
@@ -84,6 +82,10 @@ class LocalWrites {
   void counter_write(NodeIndex index, std::int64_t total, std::optional<std::int64_t> base);
   bool counter_would_overflow(NodeIndex index, std::int64_t amount) const;
   void counter_reset(NodeIndex index, std::optional<ReplicaIndex> only = std::nullopt);
+  // Increments a member of a sorted set. If this replica has no increment there yet, its total
+  // starts at `start`, which must be finite. Returns false, and writes nothing, if the total would
+  // not be finite.
+  bool score_add(NodeIndex member, double amount, double start = 0);
   void remove_subtree(NodeIndex index, bool keep_self);
   // Returns false, and does nothing, unless it is the first write of its transaction.
   bool remove_first_entries(NodeIndex log, std::size_t count);
@@ -154,7 +156,9 @@ class LocalWrites {
   // The number of live elements, without the edits that wait.
   std::size_t sequence_length(NodeIndex index) const;
 
-  Store& store_;
+  State& state_;
+  const std::unique_ptr<Pager>& pager_;  // null until the document is paged
+  const Displace displace_;
   NodeTree& tree_;
   Writers& writers_;
   WriteIndex& written_;

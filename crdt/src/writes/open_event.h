@@ -10,7 +10,7 @@
 #include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
 #include "sequence/hunks.h"
-#include "store/cells.h"
+#include "state/cells.h"
 
 namespace rejoin {
 

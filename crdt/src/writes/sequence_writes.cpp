@@ -7,7 +7,7 @@
 
 #include "cells/element_key.h"
 #include "rejoin/crdt/codec.h"
-#include "store/store.h"
+#include "writes/local_writes.h"
 #include "writes/open_event.h"
 
 namespace rejoin {

@@ -5,7 +5,7 @@
 
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/codec.h"
-#include "store/store.h"
+#include "writes/local_writes.h"
 #include "writes/open_event.h"
 
 namespace rejoin {
@@ -172,6 +172,21 @@ EventPtr LocalWrites::commit() {
   cells_.sweep();
   free_large();
   return event;
+}
+
+std::optional<Event> LocalWrites::so_far() {
+  settle();
+  close_sequence_effect();
+  if (event_->writes == 0) return std::nullopt;
+  Event draft;
+  draft.writer_ = writers_.self();
+  draft.first_ = event_->first;
+  draft.last_ = writers_[writers_.own()].clock;
+  for (const ReplicaIndex named : event_->replicas) draft.replicas_.push_back(writers_.id(named));
+  Writer out(draft.bytes_);
+  out.varint(event_->writes);
+  out.raw(event_->effects);
+  return draft;
 }
 
 }  // namespace rejoin

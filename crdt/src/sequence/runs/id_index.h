@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "cells/element_id.h"
+#include "writers/element_id.h"
 
 namespace rejoin {
 

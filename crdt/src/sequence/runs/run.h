@@ -8,13 +8,12 @@
 #include <string_view>
 #include <vector>
 
-#include "cells/element_id.h"
 #include "rejoin/crdt/hash.h"
 #include "rejoin/crdt/value.h"
+#include "writers/element_id.h"
+#include "writers/writers.h"
 
 namespace rejoin {
-
-struct KnownWriter;
 
 // What a sequence needs to know of its document.
 struct SequenceContext {

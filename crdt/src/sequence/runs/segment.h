@@ -7,7 +7,7 @@
 #include <memory>
 #include <vector>
 
-#include "cells/element_id.h"
+#include "writers/element_id.h"
 
 namespace rejoin {
 

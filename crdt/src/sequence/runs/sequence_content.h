@@ -11,8 +11,8 @@
 #include "rejoin/crdt/hash.h"
 #include "rejoin/crdt/value.h"
 #include "sequence/runs/run.h"
-#include "store/writers.h"
 #include "values/utf8.h"
+#include "writers/writers.h"
 
 namespace rejoin {
 

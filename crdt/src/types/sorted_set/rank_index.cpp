@@ -7,7 +7,7 @@
 #include <boost/multi_index/ranked_index.hpp>
 #include <boost/multi_index_container.hpp>
 
-#include "types/sorted_set/scores.h"
+#include "nodes/scores.h"
 #include "types/view_access.h"
 
 namespace rejoin {
@@ -136,7 +136,8 @@ void RankIndex::insert(const Store& store, NodeIndex child) {
   if (child == no_node) return;
   const Node& node = store.tree.node(child);
   if (node.type != child_type_ || node.live == 0) return;
-  const double score = is_scored_member(store.tree, child) ? score_of(store, child) : 0;
+  const double score =
+      is_scored_member(store.tree, child) ? score_of(store.tree, store.writers, child) : 0;
   members_->ranked.insert({node.key, score});
 }
 

@@ -5,7 +5,7 @@
 #include <memory>
 #include <vector>
 
-#include "paging/score_index.h"
+#include "index/score_index.h"
 #include "rejoin/crdt/types/sorted_set.h"
 #include "store/store.h"
 #include "values/function_ref.h"

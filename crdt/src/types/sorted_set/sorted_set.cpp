@@ -3,9 +3,9 @@
 #include <cmath>
 
 #include "cells/key_limit.h"
+#include "nodes/scores.h"
 #include "types/check.h"
 #include "types/sorted_set/rank_index.h"
-#include "types/sorted_set/scores.h"
 
 namespace rejoin {
 
@@ -40,7 +40,7 @@ std::optional<double> SortedSetView::score(const Value& member) const {
   if (set == no_node) return std::nullopt;
   const NodeIndex cell = store_->tree.find_child(set, Type::counter, member);
   if (cell == no_node || store_->tree.node(cell).live == 0) return std::nullopt;
-  return score_of(*store_, cell);
+  return score_of(store_->tree, store_->writers, cell);
 }
 
 std::size_t SortedSetView::size() const {
@@ -92,10 +92,10 @@ Result<double> SortedSetRef::increment(const Value& member, double amount) {
   if (!assignment) return assignment.error();
   const NodeIndex cell = store_->tree.node(*assignment).parent;
   // A total that starts at the current score rounds exactly as a single double would.
-  if (std::isinf(after) || !add_to_score(*store_, cell, amount, before)) {
+  if (std::isinf(after) || !store_->writes.score_add(cell, amount, before)) {
     assign_score(*store_, *assignment, after);
   }
-  return score_of(*store_, cell);
+  return score_of(store_->tree, store_->writers, cell);
 }
 
 Status SortedSetRef::remove(const Value& member) {

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "cells/mark_codec.h"
-#include "types/text/text_marks.h"
 
 namespace rejoin {
 

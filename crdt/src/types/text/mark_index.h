@@ -16,6 +16,11 @@
 
 namespace rejoin {
 
+inline const TextSequence* text_of(const Store* store, NodeIndex index) {
+  if (index == no_node || !store->tree.node(index).extra) return nullptr;
+  return store->tree.node(index).extra->text.get();
+}
+
 // An end of a mark.
 struct MarkBound {
   std::size_t order;  // between and at elements, removed ones included

@@ -4,6 +4,7 @@
 #include "store/store.h"
 #include "types/check.h"
 #include "types/cursors.h"
+#include "types/text/mark_index.h"
 #include "types/text/text_marks.h"
 #include "values/utf8.h"
 

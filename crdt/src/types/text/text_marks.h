@@ -5,11 +5,6 @@
 
 namespace rejoin {
 
-inline const TextSequence* text_of(const Store* store, NodeIndex index) {
-  if (index == no_node || !store->tree.node(index).extra) return nullptr;
-  return store->tree.node(index).extra->text.get();
-}
-
 inline bool has_marks(const Store& store, NodeIndex text) {
   return store.tree.node(text).first_child != no_node;
 }

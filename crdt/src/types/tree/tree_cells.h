@@ -1,16 +1,17 @@
 // A tree's nodes as their cells have them.
 #pragma once
 
+#include "cells/latest.h"
 #include "cells/tree_place.h"
 #include "store/store.h"
-#include "types/latest.h"
 #include "types/tree/tree_shape.h"
 
 namespace rejoin {
 
 // The place that counts, of a node's cell; null where the node has none.
 inline const Entry* place_entry(const Store& store, NodeIndex cell) {
-  return cell == no_node ? nullptr : latest(store, std::get<Entries>(store.tree.node(cell).cell));
+  return cell == no_node ? nullptr
+                         : latest(store.writers, std::get<Entries>(store.tree.node(cell).cell));
 }
 
 inline TreePlace place_of(const Entry* entry) {
