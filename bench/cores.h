@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "core/core.h"
-#include "disks/disk.h"
+#include "disks/make_disk.h"
 
 namespace rejoin::bench {
 

@@ -1,4 +1,4 @@
-rejoin_library(simulation COLD application explore measure plan report runs scenario)
+rejoin_library(simulation COLD application explore measure plan report runs scenario wording)
 target_link_libraries(rejoin_simulation PUBLIC rejoin::node
                       PRIVATE SQLite::SQLite3 tomlplusplus::tomlplusplus
                               nlohmann_json::nlohmann_json Threads::Threads)

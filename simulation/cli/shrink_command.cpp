@@ -12,8 +12,8 @@
 #include "rejoin/node/quantities.h"
 #include "rejoin/simulation/shrink.h"
 #include "rejoin/simulation/story.h"
-#include "runs/amounts.h"
-#include "runs/seconds.h"
+#include "wording/amounts.h"
+#include "wording/seconds.h"
 
 namespace rejoin::simulation::cli {
 namespace {

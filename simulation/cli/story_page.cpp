@@ -4,9 +4,9 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "report/printable.h"
-#include "runs/seconds.h"
 #include "text/page.h"
+#include "wording/printable.h"
+#include "wording/seconds.h"
 
 namespace rejoin::simulation::cli {
 

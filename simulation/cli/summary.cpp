@@ -7,8 +7,8 @@
 #include "cli/sim.h"
 #include "rejoin/node/plain_text.h"
 #include "rejoin/simulation/coverage.h"
-#include "runs/amounts.h"
-#include "runs/seconds.h"
+#include "wording/amounts.h"
+#include "wording/seconds.h"
 
 namespace rejoin::simulation::cli {
 

@@ -16,8 +16,8 @@
 #include "network/network.h"
 #include "rejoin/simulation/run.h"
 #include "test_endpoints.h"
-#include "world/event_queue.h"
-#include "world/trace.h"
+#include "timeline/event_queue.h"
+#include "timeline/trace.h"
 
 namespace rejoin::simulation {
 namespace link_trace_test {

@@ -1,4 +1,4 @@
-"""Dependencies point one way within the kernel, the replication core and the server.
+"""Dependencies point one way within the kernel, the replication core, the server and the simulator.
 
 The README.md of each describes the order.
 """
@@ -13,12 +13,15 @@ from real_nodes import ROOT
 CRDT = "crdt/src"
 REPLICATION = "node/replication/src"
 SERVER = "node/server"
+SIMULATION = "simulation/src"
 # From the bottom to the top; "." is for the files outside any folder.
 FOLDERS = {
     CRDT: """values writers sequence cells nodes formats segments index state paging writes store
         names types json expiry events deltas document revert copies rebase repair hosting""",
     REPLICATION: "common log sending members peers time replica catalog links cluster .",
     SERVER: "io requests reads operations attachments access threads state commands http .",
+    SIMULATION: """wording timeline network scenario disks check workload hosts attachments measure
+        world exclusive fleet application runner runs report explore plan""",
 }
 
 
@@ -72,6 +75,7 @@ def test_no_modules_form_a_cycle(component):
         (CRDT, "sequence/runs/run_tree_edit.h", '#include "sequence/list_sequence.h"'),
         (REPLICATION, "catalog/driver.cpp", '#include "catalog/opener.h"'),
         (SERVER, "state/slow_jobs.cpp", '#include "server/state/request.h"'),
+        (SIMULATION, "world/world.cpp", '#include "world/healing.h"'),
     ],
 )
 def test_a_line_that_closes_a_cycle_is_found(component, file, text):

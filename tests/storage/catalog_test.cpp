@@ -5,7 +5,7 @@
 
 #include "../node/store_contents.h"
 #include "core/core.h"
-#include "disks/disk.h"
+#include "disks/make_disk.h"
 #include "disks/sqlite_vfs.h"
 #include "older_formats.h"
 #include "rejoin/node/backup.h"

@@ -5,9 +5,7 @@
 #include <typeinfo>
 #include <utility>
 
-#include "application/node_process.h"
 #include "host/hosting.h"
-#include "world/world.h"
 
 namespace rejoin::simulation {
 namespace {
@@ -20,22 +18,22 @@ constexpr std::chrono::minutes time_to_finish_min{10};
 Application::Application() = default;
 Application::~Application() = default;
 
-void Application::attach(World& world) {
+void Application::attach(World& world, Faults& faults, Healing& healing) {
   world_ = &world;
+  faults_ = &faults;
+  healing_ = &healing;
   threads_ = std::make_unique<Threads>(
-      world.queue_, [this] { before_turn(); }, [this] { after_turn(); });
+      world.queue(), [this] { before_turn(); }, [this] { after_turn(); });
   latest_.resize(world.scenario().nodes.size());
 }
 
 Cluster& Application::cluster() const { return *world_; }
 
-bool Application::is_observed() const {
-  return world_->trace_.enabled() || world_->recorder_ != nullptr;
-}
+bool Application::is_observed() const { return world_->is_observed(); }
 
-Recorder* Application::recorder() const { return world_->recorder_.get(); }
+Recorder* Application::recorder() const { return world_->recorder(); }
 
-std::uint64_t Application::seed() const { return world_->result_.seed; }
+std::uint64_t Application::seed() const { return world_->result().seed; }
 
 // ---- Processes ----
 
@@ -86,10 +84,10 @@ void Application::run_guarded(const std::function<void()>& code) {
 // ---- Spaces and commits ----
 
 void Application::declare(const Space& space) {
-  std::vector<Space>& declared = world_->services_->spaces;
+  std::vector<Space>& declared = world_->services().spaces;
   if (std::ranges::count(declared, space.name, &Space::name) > 0) return;
   declared.push_back(space);
-  for (const auto& host : world_->hosts_) host->declare(space);
+  for (const auto& host : world_->hosts()) host->declare(space);
   unopened_.push_back(space);
 }
 
@@ -99,13 +97,13 @@ void Application::note_commit(Host& host, const std::string& space, const Event&
 }
 
 void Application::note_defaults(const Event& event) {
-  world_->default_writers_.insert(event.writer());
+  world_->default_writers().insert(event.writer());
 }
 
 // ---- Faults ----
 
 bool Application::has_client_fault(NodeIndex node, FaultKind kind) const {
-  return world_->faults_->has_client_fault(node, kind);
+  return faults_->has_client_fault(node, kind);
 }
 
 Status Application::inject(PlannedFault fault) {
@@ -125,15 +123,15 @@ Status Application::inject(PlannedFault fault) {
     return invalid("list one side of the partition, not all nodes");
   if (fault.lasts < Duration(0)) return invalid("its duration must not be negative");
   fault.lasts = std::min(fault.lasts, world_->scenario().duration);
-  world_->faults_->inject(fault);
+  faults_->inject(fault);
   return {};
 }
 
-void Application::end_faults() { world_->faults_->end_active(); }
+void Application::end_faults() { faults_->end_active(); }
 
 // ---- The end ----
 
-void Application::heal() { world_->healing_.begin(); }
+void Application::heal() { healing_->begin(); }
 
 void Application::begin_healing() {
   const Duration limit = std::max<Duration>(world_->scenario().converge_within, time_to_finish_min);
@@ -153,7 +151,7 @@ void Application::when_converged(std::function<void()> then) {
 }
 
 void Application::poll_convergence(Duration deadline, const std::function<void()>& then) {
-  const std::string why_not = world_->healing_.why_not_converged();
+  const std::string why_not = healing_->why_not_converged();
   if (why_not.empty()) return then();
   if (world_->now() < deadline) {
     return world_->after(convergence_poll_interval,
@@ -168,7 +166,7 @@ void Application::finish() {
   if (std::exchange(has_finished_, true)) return;
   world_->after(Duration(0), [this] {
     heal();
-    world_->healing_.end_application();
+    healing_->end_application();
   });
 }
 

@@ -6,18 +6,14 @@
 #include <string>
 #include <vector>
 
+#include "application/node_process.h"
 #include "application/threads.h"
 #include "rejoin/simulation/workload.h"
-#include "world/host_process.h"
+#include "world/healing.h"
 
 namespace rejoin::simulation {
 
-class Host;
-class NodeProcess;
-class Recorder;
-class World;
-
-class Application : public Workload {
+class Application : public Workload, public ProcessOwner {
  public:
   Application();
   ~Application() override;
@@ -25,22 +21,21 @@ class Application : public Workload {
   std::vector<Space> spaces() const final { return {}; }  // it opens its own
 
   // ---- For the world ----
-  void attach(World& world);
+  void attach(World& world, Faults& faults, Healing& healing);
   std::shared_ptr<HostProcess> make_process(Host& host, node::CoreOptions options);
   void begin_healing();
   // The application's own steps, which the limit on the run's steps allows for.
   virtual std::uint64_t activity() const { return threads_->turns(); }
   virtual void stop();  // ends all threads, while the hosts still exist
 
-  // ---- For the processes ----
-  Cluster& cluster() const;
-  Threads& threads() const { return *threads_; }
-  void declare(const Space& space);  // all nodes open it
-  void note_commit(Host& host, const std::string& space, const Event& event);
-  void note_defaults(const Event& event);
-  virtual bool narrates_reads() const { return false; }
-  // Runs the application's code. An exception fails the run.
-  void run_guarded(const std::function<void()>& code);
+  // ---- ProcessOwner ----
+  Cluster& cluster() const final;
+  Threads& threads() const final { return *threads_; }
+  void declare(const Space& space) final;
+  void note_commit(Host& host, const std::string& space, const Event& event) final;
+  void note_defaults(const Event& event) final;
+  bool narrates_reads() const override { return false; }
+  void run_guarded(const std::function<void()>& code) final;
 
   NodeProcess* process_of(NodeIndex node) const;  // null while it is down
   bool has_client_fault(NodeIndex node, FaultKind kind) const;
@@ -64,6 +59,8 @@ class Application : public Workload {
   void poll_convergence(Duration deadline, const std::function<void()>& then);
 
   World* world_ = nullptr;
+  Faults* faults_ = nullptr;
+  Healing* healing_ = nullptr;
   std::unique_ptr<Threads> threads_;
   // Former ones are kept too, because timers and threads refer to them.
   std::vector<std::shared_ptr<NodeProcess>> processes_;

@@ -11,8 +11,8 @@
 #include "application/node_process.h"
 #include "rejoin/crdt/base64.h"
 #include "server/io/socket_lines.h"
-#include "world/recorder.h"
-#include "world/streams.h"
+#include "timeline/recorder.h"
+#include "timeline/streams.h"
 
 namespace rejoin::simulation {
 namespace {

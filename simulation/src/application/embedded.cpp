@@ -8,7 +8,7 @@
 #include "application/node_process.h"
 #include "engine/callbacks/deadlock_detection.h"
 #include "rejoin/simulation/application.h"
-#include "world/streams.h"
+#include "timeline/streams.h"
 
 namespace rejoin::simulation {
 namespace {

@@ -2,9 +2,7 @@
 
 #include <chrono>
 
-#include "application/application.h"
 #include "application/reads.h"
-#include "application/server_connection.h"
 #include "engine/runtime.h"
 #include "host/hosting.h"
 #include "rejoin/crdt/agent/budget.h"
@@ -32,7 +30,7 @@ node::NodeOptions engine_options(const node::CoreOptions& core) {
 
 }  // namespace
 
-NodeProcess::NodeProcess(Application& application, Host& host, node::CoreOptions options)
+NodeProcess::NodeProcess(ProcessOwner& application, Host& host, node::CoreOptions options)
     : application_(application),
       threads_(application.threads()),
       host_(host),

@@ -11,8 +11,9 @@
 
 #include "application/threads.h"
 #include "engine/driver.h"
+#include "hosts/host.h"
 #include "rejoin/api/node_handle.h"
-#include "world/host.h"
+#include "server/io/connection.h"
 
 namespace rejoin::node {
 class Server;
@@ -20,15 +21,26 @@ class Server;
 
 namespace rejoin::simulation {
 
-class Application;
-class ServerConnection;
+// What a process needs from the application that it belongs to.
+class ProcessOwner {
+ public:
+  virtual ~ProcessOwner() = default;
+  virtual Cluster& cluster() const = 0;
+  virtual Threads& threads() const = 0;
+  virtual void declare(const Workload::Space& space) = 0;  // all nodes open it
+  virtual void note_commit(Host& host, const std::string& space, const Event& event) = 0;
+  virtual void note_defaults(const Event& event) = 0;
+  virtual bool narrates_reads() const = 0;
+  // Runs the application's code. An exception fails the run.
+  virtual void run_guarded(const std::function<void()>& code) = 0;
+};
 
 // The server of a simulated node gives its holder all rights.
 inline constexpr const char* application_token = "simulated";
 
 class NodeProcess final : public HostProcess, public node::RuntimeDriver {
  public:
-  NodeProcess(Application& application, Host& host, node::CoreOptions options);
+  NodeProcess(ProcessOwner& application, Host& host, node::CoreOptions options);
   ~NodeProcess() override;
 
   Host& host() const { return host_; }
@@ -45,7 +57,7 @@ class NodeProcess final : public HostProcess, public node::RuntimeDriver {
   node::Server& server();
   void post(std::function<void()> work);  // runs it on the server's event loop
   void post_at(node::SteadyTime time, std::function<void()> work);
-  std::vector<std::shared_ptr<ServerConnection>>& connections() { return connections_; }
+  std::vector<std::shared_ptr<node::Connection>>& connections() { return connections_; }
   bool& has_after_turn() { return has_after_turn_; }
 
   // ---- HostProcess ----
@@ -77,7 +89,7 @@ class NodeProcess final : public HostProcess, public node::RuntimeDriver {
   void run_loop();
   void stop();
 
-  Application& application_;
+  ProcessOwner& application_;
   Threads& threads_;
   Host& host_;
   Threads::Group engine_;
@@ -89,7 +101,7 @@ class NodeProcess final : public HostProcess, public node::RuntimeDriver {
 
   std::unique_ptr<node::Server> server_;
   std::deque<std::function<void()>> posted_;
-  std::vector<std::shared_ptr<ServerConnection>> connections_;
+  std::vector<std::shared_ptr<node::Connection>> connections_;
   bool has_after_turn_ = false;
 };
 

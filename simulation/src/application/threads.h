@@ -7,7 +7,7 @@
 #include <list>
 #include <memory>
 
-#include "world/event_queue.h"
+#include "timeline/event_queue.h"
 
 namespace rejoin::simulation {
 

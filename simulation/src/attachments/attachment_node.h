@@ -7,8 +7,8 @@
 
 #include "attachments/memory_files.h"
 #include "attachments/sync.h"
+#include "hosts/host.h"
 #include "rejoin/simulation/cluster.h"
-#include "world/host.h"
 
 namespace rejoin::simulation {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "runs/seconds.h"
+#include "wording/seconds.h"
 
 namespace rejoin::simulation {
 

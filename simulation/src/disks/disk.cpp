@@ -4,15 +4,8 @@
 #include <utility>
 
 #include "core/core.h"
-#include "disks/sqlite_disk.h"
 
 namespace rejoin::simulation {
-
-std::unique_ptr<Disk> make_disk(DiskStore store, const DiskOptions& options, DiskLuck luck) {
-  const bool real = store == DiskStore::sqlite || (store == DiskStore::either && luck().coin());
-  if (real) return std::make_unique<SqliteDisk>(options, std::move(luck));
-  return std::make_unique<ModelDisk>(options, std::move(luck));
-}
 
 class ModelDisk::Cells : public node::CellStore {
  public:

@@ -93,8 +93,6 @@ class Disk : public node::Storage {
   std::array<int, disk_faults> active_{};
 };
 
-std::unique_ptr<Disk> make_disk(DiskStore store, const DiskOptions& options, DiskLuck luck);
-
 // A quick one, of whole batches: keeps what was written as a real store does, checkpointed cells by
 // key and the log since.
 class ModelDisk : public Disk {

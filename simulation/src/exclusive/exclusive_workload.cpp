@@ -4,8 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "world/world.h"
-
 namespace rejoin::simulation {
 namespace {
 
@@ -39,7 +37,7 @@ void ExclusiveWorkload::start(Cluster& cluster) {
     cluster.after(Duration(0), [this, node, every] { step(node, 1, every); });
   }
   cluster.after(Duration(0), [this] { poll(); });
-  cluster.after(cluster.scenario().duration / 2, [this] { world_.faults_->heal(); });
+  cluster.after(cluster.scenario().duration / 2, [this] { faults_.heal(); });
 }
 
 // ---- Clients ----
@@ -91,9 +89,9 @@ void ExclusiveWorkload::watch_faults() {
   for (NodeIndex node = 0; node < clients_.size(); ++node) {
     is_calm = is_calm && world_.reachable(node) && !clients_[node].is_stopping;
     know_all = know_all && is_calm &&
-               world_.hosts_[node]->core().options().members.size() == clients_.size();
+               world_.hosts()[node]->core().options().members.size() == clients_.size();
     for (NodeIndex other = 0; other < clients_.size(); ++other)
-      is_calm = is_calm && !world_.network_->blocked(node, other);
+      is_calm = is_calm && !world_.network().blocked(node, other);
   }
   have_met_ = have_met_ || know_all;
   if (!is_calm) calm_since_ = world_.now();
@@ -117,7 +115,7 @@ void ExclusiveWorkload::note_outcome(NodeIndex node, const std::string& what,
 // ---- Exclusive writes ----
 
 void ExclusiveWorkload::begin_write(NodeIndex node, const std::string& space) {
-  Host& host = *world_.hosts_[node];
+  Host& host = *world_.hosts()[node];
   host.wake(space);
   host.operate([&](node::Core& core) {
     Result<node::SpacePin> turn = core.want_ownership(space, host.local_now());
@@ -127,7 +125,7 @@ void ExclusiveWorkload::begin_write(NodeIndex node, const std::string& space) {
 }
 
 void ExclusiveWorkload::continue_writes(NodeIndex node) {
-  Host& host = *world_.hosts_[node];
+  Host& host = *world_.hosts()[node];
   for (std::uint64_t number = 0; number < exclusive_space_count && host.up(); ++number) {
     const std::string space = exclusive_space(number);
     if (!clients_[node].turns.contains(space)) continue;
@@ -166,7 +164,7 @@ void ExclusiveWorkload::begin_take(NodeIndex node) {
       return node::counter_at(transaction.root(), budget_path()).increment(15 * amount);
     });
   } else if (!clients_[node].take) {
-    const node::Core& core = world_.hosts_[node]->core();
+    const node::Core& core = world_.hosts()[node]->core();
     const auto may_reach = [&core](const ReplicaId& id) {
       return core.may_reach(budget_space, id);
     };
@@ -178,7 +176,7 @@ void ExclusiveWorkload::begin_take(NodeIndex node) {
 
 void ExclusiveWorkload::continue_take(NodeIndex node) {
   Client& client = clients_[node];
-  const Host& host = *world_.hosts_[node];
+  const Host& host = *world_.hosts()[node];
   if (!host.up() || (!client.take && !host.core().is_awake(budget_space))) return;
   const Document& document = world_.document(node, budget_space);
   if (!host.core().is_awake(budget_space)) return;
@@ -209,7 +207,7 @@ void ExclusiveWorkload::continue_take(NodeIndex node) {
 // ---- Stops and crashes ----
 
 void ExclusiveWorkload::continue_stop(NodeIndex node) {
-  Host& host = *world_.hosts_[node];
+  Host& host = *world_.hosts()[node];
   node::StopProgress progress;
   host.operate([&](node::Core& core) { progress = core.hand_over(host.local_now()); });
   if (!progress.peers.empty() && !world_.healing()) return;
@@ -217,7 +215,7 @@ void ExclusiveWorkload::continue_stop(NodeIndex node) {
   world_.crash(node, true);
   if (world_.healing()) return world_.restart(node);
   world_.after(world_.random().exponential(std::chrono::seconds(3)), [this, node] {
-    if (!world_.failed() && !world_.hosts_[node]->up()) world_.restart(node);
+    if (!world_.failed() && !world_.hosts()[node]->up()) world_.restart(node);
   });
 }
 

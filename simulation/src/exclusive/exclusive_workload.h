@@ -11,14 +11,14 @@
 
 #include "core/rights_sharing.h"
 #include "rejoin/simulation/workload.h"
+#include "world/faults.h"
+#include "world/world.h"
 
 namespace rejoin::simulation {
 
-class World;
-
 class ExclusiveWorkload final : public Workload {
  public:
-  explicit ExclusiveWorkload(World& world) : world_(world) {}
+  ExclusiveWorkload(World& world, Faults& faults) : world_(world), faults_(faults) {}
 
   std::vector<Space> spaces() const override;
   void start(Cluster& cluster) override;
@@ -55,6 +55,7 @@ class ExclusiveWorkload final : public Workload {
   void note_outcome(NodeIndex node, const std::string& what, const Status& outcome);
 
   World& world_;
+  Faults& faults_;
   std::vector<Client> clients_;
   std::map<std::string, std::vector<Dot>> order_;  // of the exclusive writes, by space
   bool have_met_ = false;                          // all nodes know all members

@@ -4,7 +4,7 @@
 
 #include "explore/explorer.h"
 #include "explore/steps.h"
-#include "world/recorder.h"
+#include "timeline/recorder.h"
 
 namespace rejoin::simulation {
 

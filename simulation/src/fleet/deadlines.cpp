@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "fleet/layout.h"
 #include "rejoin/crdt/clock_doubt.h"
 #include "rejoin/crdt/reserved.h"
+#include "scenario/fleet_layout.h"
 
 namespace rejoin::simulation {
 namespace {

@@ -4,9 +4,9 @@
 #include <set>
 #include <string>
 
-#include "fleet/layout.h"
+#include "hosts/host.h"
+#include "scenario/fleet_layout.h"
 #include "wire/message.h"
-#include "world/host.h"
 
 namespace rejoin::simulation {
 

@@ -5,7 +5,6 @@
 #include <ranges>
 
 #include "fleet/disclosure.h"
-#include "world/world.h"
 
 namespace rejoin::simulation {
 
@@ -15,8 +14,16 @@ constexpr std::ptrdiff_t checked_devices_max = 16;
 constexpr int catalogue_entries = 8;
 }  // namespace
 
-Fleet::Fleet(World& world, const Scenario& scenario, const Random& random)
-    : world_(world), layout_(scenario), random_(random), deadlines_(scenario), oracle_(world) {}
+Fleet::Fleet(World& world, Clones& clones, StateChecks& checks, Healing& healing,
+             const Random& random)
+    : world_(world),
+      clones_(clones),
+      checks_(checks),
+      healing_(healing),
+      layout_(world.scenario()),
+      random_(random),
+      deadlines_(world.scenario()),
+      oracle_(world) {}
 
 std::set<NodeIndex> Fleet::members() const {
   if (!options_.rules) return {};
@@ -27,7 +34,7 @@ std::size_t Fleet::further_links(NodeIndex node) const {
   return options_.rules && layout_.role(node) != FleetRole::hub ? layout_.site_of(node).size() : 0;
 }
 
-Host& Fleet::host(NodeIndex node) const { return *world_.hosts_[node]; }
+Host& Fleet::host(NodeIndex node) const { return *world_.hosts()[node]; }
 
 std::vector<const Host*> Fleet::running_hubs() const {
   std::vector<const Host*> hubs;
@@ -129,7 +136,7 @@ void Fleet::write(NodeIndex node) {
     }
   }
   if (written) {
-    ++world_.result_.commits;
+    ++world_.result().commits;
   } else if (written.error().code != ErrorCode::busy) {
     world_.fail(Promise::accepted_writes, writer.name() + ": " + written.error().to_string());
   }
@@ -146,7 +153,7 @@ void Fleet::try_read_only_write(Host& device) {
 // ---- Absences and replacements ----
 
 void Fleet::plan_absences() {
-  const Duration duration = world_.scenario_.duration;
+  const Duration duration = world_.scenario().duration;
   for (const FleetLayout::Site& site : layout_.sites()) {
     if (!random_.chance(options_.absent)) continue;
     const Duration lasts = random_.draw(options_.absent_for);
@@ -168,7 +175,7 @@ void Fleet::be_absent(const FleetLayout::Site& site, Duration lasts) {
     cut_uplink(site, true);
     in_the_end([this, &site] { cut_uplink(site, false); });
   } else if (random_.chance(options_.restored)) {
-    in_the_end([this, node = site.front(), install = world_.clones_.snapshot(site.front())] {
+    in_the_end([this, node = site.front(), install = clones_.snapshot(site.front())] {
       restore(node, install);
     });
   } else {
@@ -192,7 +199,7 @@ void Fleet::restore(NodeIndex node, const std::function<bool()>& install) {
 }
 
 void Fleet::cut_uplink(const FleetLayout::Site& site, bool is_cut) {
-  Network& network = *world_.network_;
+  Network& network = world_.network();
   for (const NodeIndex node : site) {
     world_.moment(host(node).name() + (is_cut ? " loses its uplink" : " has an uplink again"));
     for (const NodeIndex hub : layout_.hubs()) {
@@ -260,7 +267,7 @@ void Fleet::watch() {
   check_status(hubs);
   if (options_.moves) check_known_hubs();
   if (world_.healing()) return;
-  const Duration interval = std::max(Duration(1), world_.scenario_.duration / watches_per_run);
+  const Duration interval = std::max(Duration(1), world_.scenario().duration / watches_per_run);
   deadlines_.observe(world_.all_hosts(), interval);
   world_.after(interval, [this] { watch(); });
 }
@@ -283,7 +290,7 @@ void Fleet::check_status(const std::vector<const Host*>& hubs) {
   for (const Host* device : devices) status_check_.sample(*device, world_.now());
   for (const Host* hub : hubs) {
     // A message can also wait for its turn at the sender.
-    const Duration transit = world_.network_->longest_transit() + hub->core_options().peer_timeout;
+    const Duration transit = world_.network().longest_transit() + hub->core_options().peer_timeout;
     for (const node::DeviceStatus& status : hub->core().devices(hub->local_now())) {
       const auto device = std::ranges::find(devices, status.name, &Host::name);
       if (device == devices.end()) continue;
@@ -326,7 +333,7 @@ bool Fleet::note(Host& host, const node::Notice& notice) {
   if (explains(host, notice)) return false;
   if (notice.kind == node::Notice::Kind::changed && !node::is_system_space(notice.space)) {
     note_change(host, notice.space);
-    if (!may_diverge(notice.space)) world_.checks_.certify(host, notice.space);
+    if (!may_diverge(notice.space)) checks_.certify(host, notice.space);
     consult_oracle(host, notice.space);
     check_budget(host, notice.space);
     if (const auto wrong = deadlines_.check(host, notice.space, world_.now())) {

@@ -10,21 +10,21 @@
 
 #include "fleet/deadlines.h"
 #include "fleet/late_insertions.h"
-#include "fleet/layout.h"
 #include "fleet/oracle_writes.h"
 #include "fleet/rogue.h"
 #include "fleet/shop_writes.h"
 #include "fleet/status_check.h"
+#include "hosts/host.h"
 #include "rejoin/simulation/workload.h"
-#include "world/host.h"
+#include "scenario/fleet_layout.h"
+#include "world/healing.h"
+#include "world/world.h"
 
 namespace rejoin::simulation {
 
-class World;
-
 class Fleet final : public Workload {
  public:
-  Fleet(World& world, const Scenario& scenario, const Random& random);
+  Fleet(World& world, Clones& clones, StateChecks& checks, Healing& healing, const Random& random);
 
   const FleetLayout& layout() const { return layout_; }
   // The nodes that replicate the member list; empty: all.
@@ -99,6 +99,9 @@ class Fleet final : public Workload {
   std::string wrong_held_count(const Host& hub) const;
 
   World& world_;
+  Clones& clones_;
+  StateChecks& checks_;
+  Healing& healing_;
   const FleetLayout layout_;
   const FleetOptions& options_ = layout_.options();
   Random random_;

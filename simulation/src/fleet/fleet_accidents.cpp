@@ -5,7 +5,6 @@
 #include "fleet/fleet.h"
 #include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
-#include "world/world.h"
 
 namespace rejoin::simulation {
 
@@ -30,11 +29,11 @@ EventPtr equivocal_event(const ReplicaId& writer, std::uint64_t variant) {
 // Each backup is taken at a random time before its restore.
 void Fleet::plan_hub_restores() {
   for (Duration at = random_.exponential(options_.hub_restored_every);
-       at < world_.scenario_.duration; at += random_.exponential(options_.hub_restored_every)) {
+       at < world_.scenario().duration; at += random_.exponential(options_.hub_restored_every)) {
     const NodeIndex hub = layout_.hubs()[random_.below(layout_.hubs().size())];
     const Duration taken_at(random_.between_signed(0, at.count()));
     world_.after(taken_at, [this, hub, age = at - taken_at] {
-      world_.after(age, [this, hub, install = world_.clones_.snapshot(hub)] {
+      world_.after(age, [this, hub, install = clones_.snapshot(hub)] {
         if (world_.healing() || !host(hub).up()) return;
         for (const FleetLayout::Space& space : layout_.spaces())
           late_.note_restore(host(hub), space.name);
@@ -84,8 +83,7 @@ void Fleet::note_change(const Host& changed, const std::string& space) {
     if (sibling != changed.index()) peers.push_back(&host(sibling));
   }
   // A rebase can move elements without changing the clock.
-  if (late_.note_change(changed, space, peers, has_lost_hub_, world_.now()))
-    world_.checks_.forget(space);
+  if (late_.note_change(changed, space, peers, has_lost_hub_, world_.now())) checks_.forget(space);
 }
 
 bool Fleet::may_diverge(const std::string& space) const {

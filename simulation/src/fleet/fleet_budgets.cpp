@@ -2,7 +2,6 @@
 #include "fleet/fleet.h"
 #include "rejoin/api/transaction.h"
 #include "rejoin/crdt/document.h"
-#include "world/world.h"
 
 namespace rejoin::simulation {
 

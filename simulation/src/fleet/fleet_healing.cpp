@@ -3,10 +3,9 @@
 #include <chrono>
 
 #include "fleet/fleet.h"
+#include "hosts/growth.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/held_writes.h"
-#include "world/growth.h"
-#include "world/world.h"
 
 namespace rejoin::simulation {
 
@@ -50,7 +49,7 @@ std::string Fleet::settle() {
   world_.moment("the absent devices return");
   for (const NodeIndex shop : layout_.shops()) switch_on(shop);
   for (const auto& [node, rogue] : rogues_) switch_off(node);
-  world_.healing_.restart_deadline();
+  healing_.restart_deadline();
   return "the absent devices are returning";
 }
 
@@ -157,10 +156,10 @@ void Fleet::finished() {
     if (const std::string wrong = writes_.wrong_state(space.name, agreed); !wrong.empty()) {
       return world_.fail(Promise::state, "in " + space.name + ", " + wrong);
     }
-    if (may_diverge(space.name)) world_.checks_.forget(space.name);
-    for (Host* keeper : keepers) world_.checks_.certify(*keeper, space.name);
+    if (may_diverge(space.name)) checks_.forget(space.name);
+    for (Host* keeper : keepers) checks_.certify(*keeper, space.name);
     consult_oracle(*keepers.front(), space.name);
-    world_.result_.state += agreed.hash();
+    world_.result().state += agreed.hash();
   }
   if (oracle_.checks() > 0) world_.count("states checked by the oracle", oracle_.checks());
   if (writes_.erasures() > 0) world_.count("erasures", writes_.erasures());

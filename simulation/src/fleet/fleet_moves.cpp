@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "fleet/fleet.h"
-#include "world/world.h"
 
 namespace rejoin::simulation {
 
@@ -15,7 +14,7 @@ constexpr int rule_reloads_per_run = 6;
 
 // The rules alternate between two sets that allow the same of the fleet's spaces.
 void Fleet::reload_rules_later() {
-  world_.after(random_.exponential(world_.scenario_.duration / rule_reloads_per_run), [this] {
+  world_.after(random_.exponential(world_.scenario().duration / rule_reloads_per_run), [this] {
     if (world_.healing()) return;
     reload_rules_later();
     Host& hub = host(layout_.hubs()[random_.below(layout_.hubs().size())]);
@@ -53,12 +52,12 @@ void Fleet::move_from_first_hub() {
     host(hub).withdraw_key(host(first).name());
   }
   cut_first_hub(true);
-  world_.healing_.restart_deadline();
+  healing_.restart_deadline();
 }
 
 void Fleet::cut_first_hub(bool is_cut) {
   if (std::exchange(is_first_hub_cut_, is_cut) == is_cut) return;
-  Network& network = *world_.network_;
+  Network& network = world_.network();
   const NodeIndex first = layout_.hubs().front();
   for (const NodeIndex shop : layout_.shops()) {
     is_cut ? network.block(shop, first) : network.unblock(shop, first);

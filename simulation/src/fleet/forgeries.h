@@ -3,9 +3,9 @@
 
 #include <string>
 
+#include "hosts/host.h"
 #include "rejoin/simulation/random.h"
 #include "wire/message.h"
-#include "world/host.h"
 
 namespace rejoin::simulation {
 

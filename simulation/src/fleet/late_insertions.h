@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "world/host.h"
+#include "hosts/host.h"
 
 namespace rejoin::simulation {
 

@@ -8,8 +8,8 @@
 
 #include "check/key_space.h"
 #include "check/oracle.h"
+#include "hosts/host.h"
 #include "workload/random_writes.h"
-#include "world/host.h"
 
 namespace rejoin::simulation {
 

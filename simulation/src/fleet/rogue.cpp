@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "fleet/forgeries.h"
-#include "world/world.h"
 
 namespace rejoin::simulation {
 
@@ -16,13 +15,13 @@ constexpr std::size_t flood_value_bytes = rogue_space_bytes_max / 2;
 constexpr std::size_t spaces_per_device_max = 64;  // docs/how-to/fleets.md
 }  // namespace
 
-Host& Rogue::host(NodeIndex node) const { return *world_.hosts_[node]; }
+Host& Rogue::host(NodeIndex node) const { return *world_.hosts()[node]; }
 
 void Rogue::start() {
   floods_ = random_.below(8) == 0;
   attack_later();
   if (random_.coin()) return;
-  world_.after(Duration(random_.between_signed(0, world_.scenario_.duration.count())),
+  world_.after(Duration(random_.between_signed(0, world_.scenario().duration.count())),
                [this] { revoke(); });
 }
 
@@ -38,7 +37,7 @@ void Rogue::attack_later() {
     if (!envelopes_.empty() && world_.reachable(node_)) {
       const auto skipped = static_cast<std::ptrdiff_t>(random_.below(envelopes_.size()));
       const NodeIndex target = std::next(envelopes_.begin(), skipped)->first;
-      if (world_.reachable(target) && !world_.network_->blocked(node_, target))
+      if (world_.reachable(target) && !world_.network().blocked(node_, target))
         attack(host(target));
     }
     attack_later();

@@ -7,14 +7,13 @@
 #include <string>
 #include <vector>
 
-#include "fleet/layout.h"
+#include "hosts/host.h"
 #include "rejoin/simulation/random.h"
+#include "scenario/fleet_layout.h"
 #include "wire/message.h"
-#include "world/host.h"
+#include "world/world.h"
 
 namespace rejoin::simulation {
-
-class World;
 
 class Rogue {
  public:

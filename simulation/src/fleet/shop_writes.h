@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "fleet/deadlines.h"
+#include "hosts/host.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/simulation/cluster.h"
 #include "rejoin/simulation/random.h"
-#include "world/host.h"
 
 namespace rejoin::simulation {
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "world/host.h"
+#include "hosts/host.h"
 
 namespace rejoin::simulation {
 

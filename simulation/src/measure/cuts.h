@@ -6,9 +6,9 @@
 #include <set>
 #include <vector>
 
+#include "hosts/commits.h"
 #include "measure/measurements.h"
 #include "network/topology.h"
-#include "world/commits.h"
 
 namespace rejoin::simulation {
 

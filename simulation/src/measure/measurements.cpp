@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "runs/amounts.h"
+#include "wording/amounts.h"
 
 namespace rejoin::simulation {
 

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "measure/histogram.h"
+#include "network/places.h"
 #include "network/traffic.h"
 #include "rejoin/simulation/run.h"
-#include "scenario/places.h"
 
 namespace rejoin::simulation {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "hosts/commits.h"
 #include "measure/measurements.h"
-#include "world/commits.h"
 
 namespace rejoin::simulation {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "rejoin/crdt/hash.h"
-#include "world/streams.h"
+#include "timeline/streams.h"
 
 namespace rejoin::simulation {
 

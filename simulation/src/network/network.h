@@ -25,8 +25,8 @@
 #include "rejoin/simulation/link_trace.h"
 #include "rejoin/simulation/random.h"
 #include "rejoin/simulation/scenario.h"
-#include "world/event_queue.h"
-#include "world/trace.h"
+#include "timeline/event_queue.h"
+#include "timeline/trace.h"
 
 namespace rejoin::simulation {
 

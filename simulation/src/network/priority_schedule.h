@@ -20,7 +20,7 @@
 
 #include "rejoin/simulation/cluster.h"
 #include "rejoin/simulation/random.h"
-#include "world/event_queue.h"
+#include "timeline/event_queue.h"
 
 namespace rejoin::simulation {
 

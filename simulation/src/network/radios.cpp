@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "world/streams.h"
+#include "timeline/streams.h"
 
 namespace rejoin::simulation {
 

@@ -4,8 +4,8 @@
 #include <optional>
 #include <vector>
 
+#include "network/places.h"
 #include "rejoin/simulation/link_trace.h"
-#include "scenario/places.h"
 
 namespace rejoin::simulation {
 

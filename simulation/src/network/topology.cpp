@@ -5,9 +5,9 @@
 #include <functional>
 #include <utility>
 
+#include "network/places.h"
 #include "rejoin/crdt/hash.h"
 #include "rejoin/node/node.h"
-#include "scenario/places.h"
 
 namespace rejoin::simulation {
 

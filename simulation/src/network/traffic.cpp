@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <numeric>
 
-#include "runs/amounts.h"
-#include "scenario/places.h"
+#include "network/places.h"
+#include "wording/amounts.h"
 
 namespace rejoin::simulation {
 

@@ -3,7 +3,7 @@
 #include <numeric>
 
 #include "plan/questions.h"
-#include "runs/amounts.h"
+#include "wording/amounts.h"
 
 namespace rejoin::simulation {
 

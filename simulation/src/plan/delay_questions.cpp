@@ -2,7 +2,7 @@
 
 #include "plan/questions.h"
 #include "rejoin/simulation/link_trace.h"
-#include "runs/amounts.h"
+#include "wording/amounts.h"
 
 namespace rejoin::simulation {
 

@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "plan/questions.h"
-#include "runs/amounts.h"
+#include "wording/amounts.h"
 
 namespace rejoin::simulation {
 

@@ -1,7 +1,7 @@
 #include "rejoin/simulation/plan.h"
 
 #include "plan/questions.h"
-#include "runs/amounts.h"
+#include "wording/amounts.h"
 
 namespace rejoin::simulation {
 

@@ -5,8 +5,8 @@
 #include <nlohmann/json.hpp>
 
 #include "rejoin/node/plain_text.h"
-#include "runs/amounts.h"
 #include "text/table.h"
+#include "wording/amounts.h"
 
 namespace rejoin::simulation {
 

@@ -6,8 +6,8 @@
 #include <numeric>
 #include <thread>
 
-#include "runs/amounts.h"
-#include "world/world.h"
+#include "runner/runner.h"
+#include "wording/amounts.h"
 
 namespace rejoin::simulation {
 
@@ -152,8 +152,8 @@ Result<std::vector<Study>> run_studies(const std::vector<Scenario>& scenarios,
         done[i] = std::min(1.0, 1.0 * now / study.scenario.duration);
         options.progress(std::reduce(done.begin(), done.end()) / static_cast<double>(done.size()));
       };
-      World world(study.scenario, of_run);
-      study.runs[i % seeds] = {world.run(), world.take_measurements()};
+      Runner runner(study.scenario, of_run);
+      study.runs[i % seeds] = {runner.run(), runner.take_measurements()};
       of_run.progress(study.scenario.duration);
     }
   };

@@ -4,9 +4,9 @@
 #include <string_view>
 
 #include "rejoin/node/plain_text.h"
-#include "report/printable.h"
-#include "runs/amounts.h"
-#include "runs/seconds.h"
+#include "wording/amounts.h"
+#include "wording/printable.h"
+#include "wording/seconds.h"
 
 namespace rejoin::simulation {
 

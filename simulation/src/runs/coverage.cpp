@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "runs/counter_names.h"
 #include "wire/message.h"
+#include "wording/counter_names.h"
 
 namespace rejoin::simulation {
 

@@ -1,14 +1,14 @@
 #include "rejoin/simulation/run.h"
 
-#include "runs/exception_failure.h"
-#include "world/world.h"
+#include "runner/runner.h"
+#include "wording/exception_failure.h"
 
 namespace rejoin::simulation {
 
 RunResult run(const Scenario& scenario, const RunOptions& options) {
-  if (!options.workload) return World(scenario, options).run();
+  if (!options.workload) return Runner(scenario, options).run();
   try {
-    return World(scenario, options).run();
+    return Runner(scenario, options).run();
   } catch (...) {  // from the workload's constructor or spaces()
     auto [check, message] = current_exception_failure();
     RunResult result;

@@ -3,8 +3,8 @@
 #include <sstream>
 
 #include "rejoin/simulation/run.h"
-#include "report/printable.h"
 #include "runs/trace_difference.h"
+#include "wording/printable.h"
 
 namespace rejoin::simulation {
 namespace {

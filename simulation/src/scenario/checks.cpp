@@ -3,17 +3,47 @@
 #include <algorithm>
 #include <set>
 
+#include "network/places.h"
 #include "network/topology.h"
+#include "rejoin/node/node.h"
 #include "rejoin/node/text_file.h"
 #include "rejoin/simulation/link_trace.h"
 #include "scenario/deployment_checks.h"
 #include "scenario/knobs.h"
-#include "scenario/places.h"
-#include "scenario/read_configs.h"
 #include "scenario/read_fleet.h"
 #include "wire/message.h"
 
 namespace rejoin::simulation {
+
+namespace {
+
+// Returns why the configurations do not fit the scenario, or an empty string.
+std::string why_no_configs(const Scenario& scenario) {
+  if (scenario.configs.empty()) return "";
+  const auto has_reaches = [](const Group& group) { return !group.reaches.empty(); };
+  if (!scenario.deployment) return "config: requires a deployment";
+  if (std::ranges::any_of(scenario.deployment->groups, has_reaches) || scenario.leaf_nodes > 0 ||
+      scenario.turnover) {
+    return "config: defines the links, so it cannot be combined with group.reaches, leaf_nodes or "
+           "turnover";
+  }
+  for (const std::string& name : scenario.nodes) {
+    if (!scenario.configs.contains(name)) return "config: there is no file for \"" + name + '"';
+  }
+  for (const auto& [name, config] : scenario.configs) {
+    if (std::ranges::count(scenario.nodes, name) == 0) return "config: " + no_node(name);
+    if (!config.content) return "config." + name + ": the file is named but has not been loaded";
+    // Shrinking removes nodes, but cannot change the files.
+    if (scenario.seed) continue;
+    for (const auto& [peer, endpoint] : config.content->peers) {
+      if (std::ranges::count(scenario.nodes, peer) > 0) continue;
+      return "config." + name + ": peers: " + no_node(peer);
+    }
+  }
+  return "";
+}
+
+}  // namespace
 
 std::string no_node(const std::string& name) {
   return "there is no node \"" + name + "\"" + node::accents_hint(name);

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "network/places.h"
 #include "network/topology.h"
 #include "rejoin/node/text_file.h"
-#include "scenario/places.h"
 
 namespace rejoin::simulation {
 namespace {
@@ -136,6 +136,22 @@ std::string why_no_deployment(const Scenario& scenario) {
   for (const Agents& agents : deployment.agents) note("agents", flaw_of(agents, scenario));
   for (const Goal& goal : deployment.goals) note("goal", flaw_of(goal, scenario));
   return why.empty() ? why_not_connected(scenario) : why;
+}
+
+std::vector<std::string> with_groups_spelled_out(const Scenario& scenario,
+                                                 const std::vector<std::string>& names) {
+  if (!scenario.deployment) return names;
+  const std::vector<Group>& groups = scenario.deployment->groups;
+  std::vector<std::string> nodes;
+  for (const std::string& name : names) {
+    const auto group = std::ranges::find(groups, name, &Group::name);
+    if (group == groups.end()) {
+      nodes.push_back(name);
+    } else {
+      nodes.insert(nodes.end(), group->nodes.begin(), group->nodes.end());
+    }
+  }
+  return nodes;
 }
 
 }  // namespace rejoin::simulation

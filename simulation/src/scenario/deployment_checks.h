@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "rejoin/simulation/scenario.h"
 
@@ -20,5 +21,9 @@ std::optional<KeyFlaw> flaw_of(const Goal& goal, const Scenario& scenario);
 
 // All of these, and how they go together; empty when nothing is wrong.
 std::string why_no_deployment(const Scenario& scenario);
+
+// With their nodes in the place of declared groups.
+std::vector<std::string> with_groups_spelled_out(const Scenario& scenario,
+                                                 const std::vector<std::string>& names);
 
 }  // namespace rejoin::simulation

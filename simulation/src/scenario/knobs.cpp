@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "config/startup.h"
-#include "runs/amounts.h"
 #include "scenario/toml_reader.h"
+#include "wording/amounts.h"
 
 namespace rejoin::simulation {
 

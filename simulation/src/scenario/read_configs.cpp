@@ -6,8 +6,7 @@
 #include <utility>
 
 #include "rejoin/node/node.h"
-#include "scenario/checks.h"
-#include "scenario/read_deployment.h"
+#include "scenario/deployment_checks.h"
 
 namespace rejoin::simulation {
 
@@ -37,31 +36,6 @@ void read_configs(TomlTable& top, Scenario& scenario, TomlProblems& problems) {
       if (name == key || !files->contains(name)) scenario.configs[name] = config;
     }
   }
-}
-
-std::string why_no_configs(const Scenario& scenario) {
-  if (scenario.configs.empty()) return "";
-  const auto has_reaches = [](const Group& group) { return !group.reaches.empty(); };
-  if (!scenario.deployment) return "config: requires a deployment";
-  if (std::ranges::any_of(scenario.deployment->groups, has_reaches) || scenario.leaf_nodes > 0 ||
-      scenario.turnover) {
-    return "config: defines the links, so it cannot be combined with group.reaches, leaf_nodes or "
-           "turnover";
-  }
-  for (const std::string& name : scenario.nodes) {
-    if (!scenario.configs.contains(name)) return "config: there is no file for \"" + name + '"';
-  }
-  for (const auto& [name, config] : scenario.configs) {
-    if (std::ranges::count(scenario.nodes, name) == 0) return "config: " + no_node(name);
-    if (!config.content) return "config." + name + ": the file is named but has not been loaded";
-    // Shrinking removes nodes, but cannot change the files.
-    if (scenario.seed) continue;
-    for (const auto& [peer, endpoint] : config.content->peers) {
-      if (std::ranges::count(scenario.nodes, peer) > 0) continue;
-      return "config." + name + ": peers: " + no_node(peer);
-    }
-  }
-  return "";
 }
 
 }  // namespace rejoin::simulation

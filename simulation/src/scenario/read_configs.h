@@ -1,16 +1,11 @@
 // The table `config` of a scenario, which names the node.toml files of a deployment.
 #pragma once
 
-#include <string>
-
 #include "scenario/toml_reader.h"
 
 namespace rejoin::simulation {
 
 // Call after the nodes and groups have been read.
 void read_configs(TomlTable& top, Scenario& scenario, TomlProblems& problems);
-
-// Returns why the configurations do not fit the scenario, or an empty string.
-std::string why_no_configs(const Scenario& scenario);
 
 }  // namespace rejoin::simulation

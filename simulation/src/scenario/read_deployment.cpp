@@ -167,19 +167,4 @@ void read_deployment(TomlTable& top, Scenario& scenario, TomlProblems& problems)
   }
 }
 
-Names with_groups_spelled_out(const Scenario& scenario, const Names& names) {
-  if (!scenario.deployment) return names;
-  const std::vector<Group>& groups = scenario.deployment->groups;
-  Names nodes;
-  for (const std::string& name : names) {
-    const auto group = std::ranges::find(groups, name, &Group::name);
-    if (group == groups.end()) {
-      nodes.push_back(name);
-    } else {
-      nodes.insert(nodes.end(), group->nodes.begin(), group->nodes.end());
-    }
-  }
-  return nodes;
-}
-
 }  // namespace rejoin::simulation

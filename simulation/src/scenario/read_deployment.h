@@ -14,7 +14,4 @@ inline constexpr std::array goal_keys{"visible_within", "bytes_a_day", "agree_wi
 // After `nodes`, to which groups add theirs, and before the keys whose defaults it changes.
 void read_deployment(TomlTable& top, Scenario& scenario, TomlProblems& problems);
 
-// With their nodes in the place of declared groups.
-Names with_groups_spelled_out(const Scenario& scenario, const Names& names);
-
 }  // namespace rejoin::simulation

@@ -5,9 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "runs/amounts.h"
 #include "scenario/checks.h"
+#include "scenario/deployment_checks.h"
 #include "scenario/read_deployment.h"
+#include "wording/amounts.h"
 
 namespace rejoin::simulation {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "fleet/layout.h"
 #include "rejoin/node/devices.h"
+#include "scenario/fleet_layout.h"
 
 namespace rejoin::simulation {
 

@@ -10,6 +10,7 @@
 #include "rejoin/simulation/coverage.h"
 #include "rejoin/simulation/link_trace.h"
 #include "scenario/checks.h"
+#include "scenario/deployment_checks.h"
 #include "scenario/knobs.h"
 #include "scenario/read_deployment.h"
 #include "scenario/read_faults.h"

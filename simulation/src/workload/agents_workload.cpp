@@ -2,10 +2,10 @@
 
 #include <deque>
 
+#include "network/places.h"
 #include "rejoin/crdt/agent/session.h"
 #include "rejoin/simulation/recorded_sessions.h"
-#include "runs/amounts.h"
-#include "scenario/places.h"
+#include "wording/amounts.h"
 
 namespace rejoin::simulation {
 namespace {

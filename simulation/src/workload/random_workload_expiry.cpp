@@ -86,7 +86,7 @@ std::optional<std::string> RandomWorkload::wrong_expiry(NodeIndex node) const {
   // let entries expire itself, while the core may still be reading ahead.
   const CoreKnobs& knobs = cluster_->scenario().core;
   const auto use = knobs.find("uses_spaces_for");
-  constexpr Duration load_max = std::chrono::seconds(1);  // world/host_loads.cpp
+  constexpr Duration load_max = std::chrono::seconds(1);  // hosts/host_loads.cpp
   const Duration turn = use == knobs.end()
                             ? Duration(0)
                             : Duration(static_cast<std::int64_t>(use->second.high)) + load_max;

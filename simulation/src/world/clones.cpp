@@ -2,29 +2,27 @@
 
 #include <algorithm>
 
-#include "world/world.h"
-
 namespace rejoin::simulation {
 
 bool Clones::can_copy(NodeIndex node, NodeIndex from) const {
   const auto is_ready = [&](NodeIndex index) {
-    Host& host = *world_.hosts_[index];
+    Host& host = *world_.hosts()[index];
     return host.up() && host.disk().is_copyable() && !host.has_copied_config();
   };
   const auto differs = [&](const auto& space) { return space.is_at(node) != space.is_at(from); };
   return is_ready(node) && is_ready(from) &&
-         std::ranges::none_of(world_.services_->spaces, differs);
+         std::ranges::none_of(world_.services().spaces, differs);
 }
 
 void Clones::install(NodeIndex node, NodeIndex from, const Host::Image& image) {
   copied_.insert({node, from});
   world_.crash(node, false);
-  world_.hosts_[node]->install(image);
+  world_.hosts()[node]->install(image);
 }
 
 bool Clones::copy_disk(NodeIndex node, NodeIndex from) {
   if (!can_copy(node, from)) return false;
-  install(node, from, world_.hosts_[from]->image());
+  install(node, from, world_.hosts()[from]->image());
   world_.trace("disk_copy " + world_.node_name(node) + " of " + world_.node_name(from));
   return true;
 }
@@ -35,12 +33,12 @@ bool Clones::clone(const std::vector<NodeIndex>& nodes, Random& random) {
     return false;
   }
   world_.crash(from, true);
-  const Host& original = *world_.hosts_[from];
+  const Host& original = *world_.hosts()[from];
   const Host::Image image = original.image();
   for (const NodeIndex node : nodes) {
     if (node == from) continue;
     install(node, from, image);
-    Host& host = *world_.hosts_[node];
+    Host& host = *world_.hosts()[node];
     if (random.below(3) > 0) {
       host.copy_config(original);
       users_[host.member_name()].insert(node);
@@ -55,7 +53,7 @@ bool Clones::clone(const std::vector<NodeIndex>& nodes, Random& random) {
 
 std::function<bool()> Clones::snapshot(NodeIndex node) {
   if (!can_copy(node, node)) return {};
-  return [this, node, image = world_.hosts_[node]->image()] {
+  return [this, node, image = world_.hosts()[node]->image()] {
     if (!can_copy(node, node)) return false;
     install(node, node, image);
     world_.moment(world_.node_name(node) + " is restored from a snapshot");
@@ -64,7 +62,7 @@ std::function<bool()> Clones::snapshot(NodeIndex node) {
 }
 
 bool Clones::rename(NodeIndex node) {
-  Host& host = *world_.hosts_[node];
+  Host& host = *world_.hosts()[node];
   if (!host.has_copied_config()) return false;
   const bool was_up = host.up();
   if (was_up) world_.crash(node, true);
@@ -76,10 +74,10 @@ bool Clones::rename(NodeIndex node) {
 
 bool Clones::any_named(const std::string& name,
                        const std::function<bool(const Host&)>& holds) const {
-  if (holds(*world_.hosts_[world_.node_index(name)])) return true;
+  if (holds(*world_.hosts()[world_.node_index(name)])) return true;
   const auto users = users_.find(name);
   return users != users_.end() && std::ranges::any_of(users->second, [&](NodeIndex node) {
-           return holds(*world_.hosts_[node]);
+           return holds(*world_.hosts()[node]);
          });
 }
 
@@ -87,10 +85,10 @@ bool Clones::any_named(const std::string& name,
 std::string Clones::unreported_duplicate() const {
   for (const Host* clone : world_.all_hosts()) {
     if (!clone->has_copied_config()) continue;
-    const Host* original = world_.hosts_[world_.node_index(clone->member_name())].get();
+    const Host* original = world_.hosts()[world_.node_index(clone->member_name())].get();
     if (!clone->up() || !original->up() || original->has_copied_config()) continue;
     for (const std::string& name : clone->neighbours()) {
-      const Host* common = world_.hosts_[world_.node_index(name)].get();
+      const Host* common = world_.hosts()[world_.node_index(name)].get();
       if (!common->up() || common->has_copied_config() ||
           std::ranges::count(original->neighbours(), name) == 0) {
         continue;

@@ -7,11 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "world/host.h"
+#include "hosts/host.h"
+#include "world/world.h"
 
 namespace rejoin::simulation {
-
-class World;
 
 class Clones {
  public:

@@ -6,7 +6,6 @@
 #include <variant>
 
 #include "wire/message.h"
-#include "world/world.h"
 
 namespace rejoin::simulation {
 
@@ -16,8 +15,8 @@ constexpr Duration rejection_pause_min = std::chrono::milliseconds(500);
 }  // namespace
 
 void Connections::send(Host& from, node::Send message) {
-  const auto named = world_.services_->index_of.find(message.to);
-  if (named == world_.services_->index_of.end()) {
+  const auto named = world_.services().index_of.find(message.to);
+  if (named == world_.services().index_of.end()) {
     return world_.fail(Promise::invariants,
                        from.name() + " sends to " + message.to + ", which is not a known node");
   }
@@ -25,10 +24,10 @@ void Connections::send(Host& from, node::Send message) {
   if (is_rejection) note_refused_leaf(from, message);
   shake_hands(from, message.to);
   const std::optional<NodeIndex> to = route(from, named->second, message);
-  if (!to) return world_.healing_.overhear(from.index(), named->second, message);
-  world_.sending(from, *to, message);
+  if (!to) return observer_.unroutable(from, named->second, message);
+  observer_.sending(from, *to, message);
   if (is_rejection) check_rejection(from.index(), message.to);
-  world_.network_->send(from.index(), *to, std::move(message.bytes), message.kind);
+  world_.network().send(from.index(), *to, std::move(message.bytes), message.kind);
 }
 
 void Connections::dial(const Host& from, const node::Dial& dial) {
@@ -41,12 +40,12 @@ void Connections::dial(const Host& from, const node::Dial& dial) {
 }
 
 bool Connections::can_reach(const Host& from, const std::string& peer) const {
-  const auto named = world_.services_->index_of.find(peer);
-  if (named == world_.services_->index_of.end()) return false;
-  const Host& owner = *world_.hosts_[named->second];
+  const auto named = world_.services().index_of.find(peer);
+  if (named == world_.services().index_of.end()) return false;
+  const Host& owner = *world_.hosts()[named->second];
   return owner.up() && owner.listens() && owner.member_name() == peer &&
-         !world_.network_->blocked(from.index(), owner.index()) &&
-         !world_.network_->blocked(owner.index(), from.index());
+         !world_.network().blocked(from.index(), owner.index()) &&
+         !world_.network().blocked(owner.index(), from.index());
 }
 
 bool Connections::has_connected(const Host& from, const std::string& peer) const {
@@ -63,11 +62,11 @@ void Connections::shake_hands(const Host& from, const std::string& peer) {
   if (found->second.is_open || found->second.handshake != 0 || !can_reach(from, peer)) return;
   found->second.handshake = ++handshakes_;
   const Duration takes =
-      world_.network_->handshake_time(from.index(), world_.services_->index_of.at(peer));
-  world_.services_->queue.after(takes, [this, node = from.index(), peer, number = handshakes_] {
+      world_.network().handshake_time(from.index(), world_.services().index_of.at(peer));
+  world_.services().queue.after(takes, [this, node = from.index(), peer, number = handshakes_] {
     const auto entry = hosts_[node].dialled.find(peer);
     if (entry == hosts_[node].dialled.end() || entry->second.handshake != number) return;
-    Host& host = *world_.hosts_[node];
+    Host& host = *world_.hosts()[node];
     entry->second = {.is_open = can_reach(host, peer)};
     if (entry->second.is_open) host.doubt(peer);
   });
@@ -78,11 +77,11 @@ std::optional<NodeIndex> Connections::route(Host& from, NodeIndex named,
   Table& table = hosts_[from.index()];
   const transport::Routes::Route route = table.routes.find(message.to, message.process);
   // The address that is configured or advertised for the name.
-  const Host& owner = *world_.hosts_[named];
+  const Host& owner = *world_.hosts()[named];
   const bool can_dial = route.try_outgoing && owner.listens() &&
                         owner.member_name() == message.to && has_connected(from, message.to);
   if (can_dial &&
-      (!route.incoming || (owner.up() && !world_.network_->blocked(from.index(), owner.index())))) {
+      (!route.incoming || (owner.up() && !world_.network().blocked(from.index(), owner.index())))) {
     return owner.index();
   }
   if (!route.incoming) return std::nullopt;
@@ -95,8 +94,8 @@ std::optional<NodeIndex> Connections::route(Host& from, NodeIndex named,
     }
     return std::nullopt;
   }
-  if (table.numbers.at(to) == world_.network_->connection(to, from.index()) &&
-      has_connected(*world_.hosts_[to], from.member_name())) {
+  if (table.numbers.at(to) == world_.network().connection(to, from.index()) &&
+      has_connected(*world_.hosts()[to], from.member_name())) {
     return to;
   }
   table.routes.close(to);
@@ -105,7 +104,7 @@ std::optional<NodeIndex> Connections::route(Host& from, NodeIndex named,
 
 bool Connections::may_reject(const Host& host, const std::string& peer) const {
   return is_impersonating_ || may_reject_.contains(std::minmax(host.member_name(), peer)) ||
-         world_.members_.was_taken_out(host.member_name()) || world_.members_.was_taken_out(peer);
+         members_.was_taken_out(host.member_name()) || members_.was_taken_out(peer);
 }
 
 void Connections::note_refused_leaf(const Host& from, const node::Send& rejection) {
@@ -132,8 +131,8 @@ void Connections::process_ended(NodeIndex node) {
 
 bool Connections::deliver(NodeIndex from, NodeIndex to, std::uint64_t connection,
                           std::string bytes) {
-  const Host& sender = *world_.hosts_[from];
-  Host& receiver = *world_.hosts_[to];
+  const Host& sender = *world_.hosts()[from];
+  Host& receiver = *world_.hosts()[to];
   if (!receiver.up()) return false;
   bool must_reject = false;
   if (sender.other_version() != receiver.other_version()) {
@@ -145,7 +144,7 @@ bool Connections::deliver(NodeIndex from, NodeIndex to, std::uint64_t connection
   }
   // A late message from a connection that has ended does not make it a route again. Neither does
   // an answer on a connection that the receiver has dialled.
-  if (connection == world_.network_->connection(from, to) &&
+  if (connection == world_.network().connection(from, to) &&
       has_connected(sender, receiver.member_name())) {
     Table& table = hosts_[to];
     if (std::exchange(table.numbers[from], connection) != connection) table.routes.close(from);
@@ -167,9 +166,9 @@ bool Connections::deliver(NodeIndex from, NodeIndex to, std::uint64_t connection
 }
 
 void Connections::impersonate(NodeIndex victim, Impostor kind, std::uint64_t device) {
-  const std::string name = world_.hosts_[victim]->member_name();
+  const std::string name = world_.hosts()[victim]->member_name();
   is_impersonating_ = true;
-  for (const auto& host : world_.hosts_) {
+  for (const auto& host : world_.hosts()) {
     if (!host->up() || host->paused() || !host->listens() || host->member_name() == name) continue;
     const std::string& cluster = host->core_options().cluster;
     const std::string hello =
@@ -186,18 +185,18 @@ void Connections::impersonate(NodeIndex victim, Impostor kind, std::uint64_t dev
   is_impersonating_ = false;
 }
 
-bool Connections::is_listening(NodeIndex node) const { return world_.hosts_[node]->up(); }
+bool Connections::is_listening(NodeIndex node) const { return world_.hosts()[node]->up(); }
 
 bool Connections::considers_reachable(NodeIndex node, NodeIndex peer) const {
-  const Host& host = *world_.hosts_[node];
-  const auto& spaces = world_.services_->spaces;  // the member list is last, if there is one
+  const Host& host = *world_.hosts()[node];
+  const auto& spaces = world_.services().spaces;  // the member list is last, if there is one
   return host.up() && !spaces.empty() &&
          std::ranges::count(host.core().heard(spaces.back().name),
-                            world_.hosts_[peer]->member_name()) > 0;
+                            world_.hosts()[peer]->member_name()) > 0;
 }
 
 void Connections::lost_connection(NodeIndex node, NodeIndex peer) {
-  world_.hosts_[node]->doubt(world_.hosts_[peer]->member_name());
+  world_.hosts()[node]->doubt(world_.hosts()[peer]->member_name());
 }
 
 }  // namespace rejoin::simulation

@@ -13,11 +13,18 @@
 #include "core/core.h"
 #include "network/network.h"
 #include "wire/routes.h"
+#include "world/member_changes.h"
+#include "world/world.h"
 
 namespace rejoin::simulation {
 
-class Host;
-class World;
+// Hears of every message that a host sends to a known node.
+class SendObserver {
+ public:
+  virtual ~SendObserver() = default;
+  virtual void sending(Host& from, NodeIndex to, const node::Send& send) = 0;
+  virtual void unroutable(Host& from, NodeIndex to, const node::Send& send) = 0;  // it is dropped
+};
 
 // Each host has the routing table of the real transport. CURVE is not simulated: a connection
 // simply has a key that the receiver accepts for the claimed name, or one that it does not.
@@ -26,7 +33,8 @@ class World;
 // the core hangs up. Static peers are connected when the run begins.
 class Connections final : public Endpoints {
  public:
-  Connections(World& world, std::size_t hosts) : world_(world), hosts_(hosts) {}
+  Connections(World& world, const MemberChanges& members, SendObserver& observer, std::size_t hosts)
+      : world_(world), members_(members), observer_(observer), hosts_(hosts) {}
 
   void send(Host& from, node::Send message);
   void dial(const Host& from, const node::Dial& dial);
@@ -64,6 +72,8 @@ class Connections final : public Endpoints {
   void check_rejection(NodeIndex from, const std::string& to);
 
   World& world_;
+  const MemberChanges& members_;
+  SendObserver& observer_;
   std::vector<Table> hosts_;
   std::set<std::pair<std::string, std::string>> may_reject_;  // two names, in order
   std::uint64_t handshakes_ = 0;

@@ -10,16 +10,16 @@
 #include <utility>
 #include <vector>
 
+#include "hosts/host.h"
 #include "network/luck.h"
 #include "network/network.h"
 #include "network/priority_schedule.h"
 #include "rejoin/simulation/random.h"
 #include "rejoin/simulation/scenario.h"
+#include "timeline/event_queue.h"
+#include "timeline/trace.h"
 #include "world/clones.h"
 #include "world/connections.h"
-#include "world/event_queue.h"
-#include "world/host.h"
-#include "world/trace.h"
 
 namespace rejoin::simulation {
 

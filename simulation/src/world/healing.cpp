@@ -3,11 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "application/application.h"
-#include "attachments/attachment_clients.h"
-#include "fleet/fleet.h"
-#include "world/growth.h"
-#include "world/world.h"
+#include "hosts/growth.h"
 
 namespace rejoin::simulation {
 
@@ -50,13 +46,13 @@ std::vector<Clock> clocks_of_late_voters(const std::vector<Host*>& hosts) {
 
 void Healing::begin() {
   if (has_begun()) return;
-  phase_ = world_.application_ != nullptr ? Phase::application : Phase::converging;
-  world_.faults_->heal();
-  if (world_.fleet_ != nullptr) world_.fleet_->heal();
-  converge_within_ = world_.scenario_.converge_within + time_on_recorded_links();
-  if (world_.application_ != nullptr) {
+  phase_ = hooks.heal_application ? Phase::application : Phase::converging;
+  faults_.heal();
+  if (hooks.heal_fleet) hooks.heal_fleet();
+  converge_within_ = world_.scenario().converge_within + time_on_recorded_links();
+  if (hooks.heal_application) {
     start_all(world_.all_hosts());
-    world_.application_->begin_healing();
+    hooks.heal_application();
   } else if (draw_core()) {
     heal_core();
   } else {
@@ -74,12 +70,12 @@ std::string Healing::why_not_converged() const {
   return agree(hosts) ? "" : disagreement(hosts);
 }
 
-void Healing::restart_deadline() { limit_began_ = world_.queue_.now(); }
+void Healing::restart_deadline() { limit_began_ = world_.queue().now(); }
 
 void Healing::note_late_damage() {
   const std::vector<Host*> hosts = world_.all_hosts();
   if (alive_at_heal_.empty() || !std::ranges::all_of(hosts, &Host::up)) return;
-  for (const auto& space : world_.services_->spaces) {
+  for (const auto& space : world_.services().spaces) {
     const Clock left = joined_clock(space, hosts);
     if (phase_ == Phase::converging && !left.includes(alive_at_heal_[space.name])) {
       world_.count("losses after the heal", 1);
@@ -97,17 +93,17 @@ void Healing::start_all(const std::vector<Host*>& hosts) {
 
 void Healing::heal_all() {
   phase_ = Phase::converging;
-  phase_began_ = world_.queue_.now();
+  phase_began_ = world_.queue().now();
   start_all(world_.all_hosts());
   if (world_.failed()) return;
-  for (const auto& space : world_.services_->spaces) {
+  for (const auto& space : world_.services().spaces) {
     alive_at_heal_[space.name].join(joined_clock(space, world_.all_hosts()));
   }
-  world_.queue_.after(Duration(0), [this] { check_agreement(); });
-  world_.queue_.after(converge_within_, [this, began = phase_began_] {
+  world_.queue().after(Duration(0), [this] { check_agreement(); });
+  world_.queue().after(converge_within_, [this, began = phase_began_] {
     if (phase_ == Phase::converging && phase_began_ == began) {
       if (agree(world_.all_hosts())) {
-        world_.fail(Promise::good_faith, world_.clones_.unreported_duplicate());
+        world_.fail(Promise::good_faith, clones_.unreported_duplicate());
       }
       world_.fail(Promise::convergence,
                   "the nodes have not converged " +
@@ -118,10 +114,10 @@ void Healing::heal_all() {
 }
 
 Duration Healing::time_on_recorded_links() const {
-  const auto& links = world_.scenario_.network.links;
+  const auto& links = world_.scenario().network.links;
   if (std::ranges::none_of(links, &LinkOptions::stays)) return Duration(0);
   std::uint64_t state_bytes = 0;
-  for (const auto& space : world_.services_->spaces) {
+  for (const auto& space : world_.services().spaces) {
     std::uint64_t largest = 0;
     for (const Host* host : world_.all_hosts()) {
       if (!host->up()) continue;
@@ -136,14 +132,14 @@ Duration Healing::time_on_recorded_links() const {
     for (const auto& recording : {link.up.content, link.down.content}) {
       if (!recording) continue;
       longest = std::max(
-          longest, recording->longest(world_.scenario_.network.queue_bytes + 2 * state_bytes));
+          longest, recording->longest(world_.scenario().network.queue_bytes + 2 * state_bytes));
     }
   }
   return longest;
 }
 
 bool Healing::agree(const std::vector<Host*>& hosts) const {
-  for (const auto& space : world_.services_->spaces) {
+  for (const auto& space : world_.services().spaces) {
     const std::vector<Host*> keepers = keepers_of(space, hosts);
     if (keepers.empty()) continue;
     const Clock& first = keepers[0]->document(space.name).clock_with_retired();
@@ -155,19 +151,19 @@ bool Healing::agree(const std::vector<Host*>& hosts) const {
 }
 
 std::string Healing::disagreement(const std::vector<Host*>& hosts) const {
-  for (const auto& space : world_.services_->spaces) {
+  for (const auto& space : world_.services().spaces) {
     const Clock all = joined_clock(space, hosts);
     for (const Host* host : keepers_of(space, hosts)) {
       const Clock& here = host->document(space.name).clock_with_retired();
       if (here == all) continue;
       for (const auto& [replica, sequence] : all) {
         if (here.get(replica) >= sequence) continue;
-        const auto writer = world_.writers_.find(replica);
+        const auto writer = world_.writers().find(replica);
         return host->name() + " is missing " + std::to_string(sequence - here.get(replica)) +
                " writes of " + replica.short_name() +
-               (writer == world_.writers_.end()
+               (writer == world_.writers().end()
                     ? ""
-                    : " (" + world_.hosts_[writer->second.host]->name() + ")") +
+                    : " (" + world_.hosts()[writer->second.host]->name() + ")") +
                " in " + space.name;
       }
     }
@@ -177,16 +173,16 @@ std::string Healing::disagreement(const std::vector<Host*>& hosts) const {
 
 void Healing::check_agreement() {
   if (phase_ != Phase::converging || !agree(world_.all_hosts())) return;
-  if (!world_.clones_.unreported_duplicate().empty()) {
-    return world_.queue_.after(look_interval_min, [this] { check_agreement(); });
+  if (!clones_.unreported_duplicate().empty()) {
+    return world_.queue().after(look_interval_min, [this] { check_agreement(); });
   }
   bool any_renamed = false;
-  for (const Host* host : world_.all_hosts()) any_renamed |= world_.clones_.rename(host->index());
+  for (const Host* host : world_.all_hosts()) any_renamed |= clones_.rename(host->index());
   if (any_renamed) return heal_all();
   phase_ = Phase::settling;
-  world_.result_.converged_after = world_.queue_.now() - phase_began_;
+  world_.result().converged_after = world_.queue().now() - phase_began_;
   world_.moment("agreed");
-  for (const auto& space : world_.services_->spaces) {
+  for (const auto& space : world_.services().spaces) {
     const std::vector<Host*> keepers = keepers_of(space, world_.all_hosts());
     if (keepers.empty()) continue;
     const Document& document = keepers[0]->document(space.name);
@@ -197,7 +193,7 @@ void Healing::check_agreement() {
               space.name);
       return;
     }
-    world_.result_.state += document.hash();
+    world_.result().state += document.hash();
   }
   // Real nodes take days to collect their garbage.
   if (runs_as_in_production()) return check_end();
@@ -207,11 +203,11 @@ void Healing::check_agreement() {
 
 // Whom the host takes for a member, or for dead, and should not; empty when there is nobody.
 std::string Healing::misbelief(const Host& host) const {
-  if (!world_.members_.are_found_out()) return {};
+  if (!members_.are_found_out()) return {};
   std::set<std::string> known;
   for (const node::MemberStatus& member : host.core().members()) {
-    const bool left = !world_.members_.is_there(member.name);
-    if (left && world_.scenario_.turnover)
+    const bool left = !members_.is_there(member.name);
+    if (left && world_.scenario().turnover)
       return member.name + " is still a member at " + host.name();
     const bool alive = member.life == transport::Life::alive;
     if (member.is_watched && left == alive) {
@@ -229,16 +225,16 @@ bool Healing::are_all_members_there() const {
   const std::vector<Host*> hosts = world_.all_hosts();
   return std::ranges::all_of(hosts, [&](const Host* host) {
     const node::CoreOptions& options = host->core().options();
-    if (world_.members_.are_found_out()) return options.members.size() == hosts.size();
+    if (members_.are_found_out()) return options.members.size() == hosts.size();
     // One that was evicted passes no census on.
     return !options.members.empty() &&
-           (world_.scenario_.evicted.empty() || options.peers.size() + 1 == hosts.size());
+           (world_.scenario().evicted.empty() || options.peers.size() + 1 == hosts.size());
   });
 }
 
 // Clocks are as small in the end as those of new nodes, however many ids there were.
 std::string Healing::outgrown_clock() const {
-  for (const auto& space : world_.services_->spaces) {
+  for (const auto& space : world_.services().spaces) {
     // What nothing depends on is named until somebody writes.
     const std::vector<Host*> hosts = world_.all_hosts();
     std::map<ReplicaId, bool> known;
@@ -277,27 +273,27 @@ std::string Healing::uncollected_expiry() const {
 
 std::string Healing::unsettled() const {
   if (!agree(world_.all_hosts())) return disagreement(world_.all_hosts());
-  if (world_.fleet_ != nullptr) return world_.fleet_->settle();
+  if (hooks.settle_fleet) return hooks.settle_fleet();
   const bool all_are_there = are_all_members_there();
   if (auto wrong = all_are_there ? uncollected_expiry() : ""; !wrong.empty()) return wrong;
   if (auto wrong = all_are_there ? outgrown_clock() : ""; !wrong.empty()) return wrong;
-  if (auto wrong = world_.orchestrator_.unsettled(); !wrong.empty()) return wrong;
+  if (auto wrong = orchestrator_.unsettled(); !wrong.empty()) return wrong;
   if (auto wrong = rights_out_of_reach(); !wrong.empty()) return wrong;
-  if (auto wrong = world_.removable_.unsettled(); !wrong.empty()) return wrong;
-  if (auto wrong = world_.attachments_ ? world_.attachments_->unsettled() : ""; !wrong.empty()) {
+  if (auto wrong = removable_.unsettled(); !wrong.empty()) return wrong;
+  if (auto wrong = hooks.settle_attachments ? hooks.settle_attachments() : ""; !wrong.empty()) {
     return wrong;
   }
   for (const Host* host : world_.all_hosts()) {
     if (auto wrong = misbelief(*host); !wrong.empty()) return wrong;
-    for (const auto& space : world_.services_->spaces) {
+    for (const auto& space : world_.services().spaces) {
       const Document& document = host->document(space.name);
       const auto where = host->name() + " in " + space.name;
       if (space.durable && host->space(space.name).on_disk != document.clock_with_retired()) {
         return "some writes are not durable at " + where;
       }
       // Who is not told who the members are takes its peers for them.
-      const bool hears_all = host->neighbours().size() + 1 == world_.hosts_.size();
-      if ((all_are_there || (hears_all && !world_.members_.any_left())) &&
+      const bool hears_all = host->neighbours().size() + 1 == world_.hosts().size();
+      if ((all_are_there || (hears_all && !members_.any_left())) &&
           document.remembers_removals()) {
         return "tombstones that every member has seen are not garbage-collected at " + where;
       }
@@ -309,7 +305,7 @@ std::string Healing::unsettled() const {
       }
     }
   }
-  if (!world_.scenario_.turnover) return {};
+  if (!world_.scenario().turnover) return {};
   for (Host* host : world_.all_hosts()) {
     if (auto wrong = overgrown_store(*host); !wrong.empty()) return wrong;
   }
@@ -318,7 +314,7 @@ std::string Healing::unsettled() const {
 
 void Healing::check_settled() {
   phase_ = Phase::settling;
-  world_.members_.take_out_the_gone();
+  members_.take_out_the_gone();
   const std::string why_not = unsettled();
   if (why_not.empty()) {
     world_.moment("settled");
@@ -330,10 +326,10 @@ void Healing::check_settled() {
     restart_deadline();
     listen(Phase::idle, world_.all_hosts(), quiet_within,
            [this, began = limit_began_] { limit_began_ == began ? check_end() : check_settled(); });
-  } else if (world_.queue_.now() >= limit_began_ + converge_within_) {
+  } else if (world_.queue().now() >= limit_began_ + converge_within_) {
     world_.fail(Promise::rest, "the cluster does not become quiescent: " + why_not);
   } else {
-    world_.queue_.after(std::max(look_interval_min, converge_within_ / looks_max),
+    world_.queue().after(std::max(look_interval_min, converge_within_ / looks_max),
                         [this] { check_settled(); });
   }
 }
@@ -350,13 +346,13 @@ void Healing::listen(Phase phase, const std::vector<Host*>& hosts, Duration limi
   const Duration listened = idle_exchanges * longest;
   idle_kinds_.clear();
   idle_bytes_ = idle_messages_ = 0;
-  world_.queue_.after(listened, [=, this, clocks_before = clocks_of_late_voters(hosts)] {
+  world_.queue().after(listened, [=, this, clocks_before = clocks_of_late_voters(hosts)] {
     const std::string noise = idle_noise(hosts, listened);
     // A node must answer a message that a fault has delayed until now.
     const bool was_disturbed =
-        world_.network_->calm_now() &&
-        world_.network_->last_straggler_at() >= world_.queue_.now() - listened;
-    const bool is_overdue = world_.queue_.now() >= limit_began_ + limit;
+        world_.network().calm_now() &&
+        world_.network().last_straggler_at() >= world_.queue().now() - listened;
+    const bool is_overdue = world_.queue().now() >= limit_began_ + limit;
     if (noise.empty()) {
       then();
     } else if (is_overdue && !was_disturbed && clocks_of_late_voters(hosts) == clocks_before) {
@@ -395,7 +391,7 @@ std::string Healing::idle_noise(const std::vector<Host*>& hosts, Duration listen
   for (const Host* host : hosts) {
     const auto intervals = listened / host->core_options().exchange_interval + 2;
     const std::size_t links = host->neighbours().size() +
-                              (world_.fleet_ ? world_.fleet_->further_links(host->index()) : 0);
+                              (hooks.further_links ? hooks.further_links(host->index()) : 0);
     allowed += 2 * links * static_cast<std::uint64_t>(intervals);
   }
   if (idle_messages_ > allowed) {
@@ -410,12 +406,12 @@ std::string Healing::idle_noise(const std::vector<Host*>& hosts, Duration listen
 }
 
 bool Healing::runs_as_in_production() const {
-  return world_.scenario_.deployment || world_.application_ != nullptr;
+  return world_.scenario().deployment || hooks.heal_application != nullptr;
 }
 
 void Healing::check_end() {
-  world_.checks_.look(true);
-  if (!world_.failed()) world_.workload_->finished();
+  checks_.look(true);
+  if (!world_.failed()) world_.workload().finished();
   if (!world_.failed() && !runs_as_in_production()) restart_from_disk();
   phase_ = Phase::done;
 }
@@ -425,7 +421,7 @@ void Healing::check_end() {
 void Healing::restart_from_disk() {
   for (Host* host : world_.all_hosts()) {
     std::map<std::string, std::pair<Clock, StateHash>> before;
-    for (const auto& space : world_.services_->spaces) {
+    for (const auto& space : world_.services().spaces) {
       const Document& document = host->document(space.name);
       if (space.durable && space.is_at(host->index()))
         before[space.name] = {document.clock_with_retired(), document.hash()};
@@ -447,7 +443,7 @@ void Healing::restart_from_disk() {
 
 void Healing::clock_moved() {
   if (phase_ == Phase::converging) {
-    world_.queue_.after(Duration(0), [this] { check_agreement(); });
+    world_.queue().after(Duration(0), [this] { check_agreement(); });
   }
 }
 

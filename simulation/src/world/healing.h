@@ -11,15 +11,36 @@
 #include "rejoin/crdt/clock.h"
 #include "rejoin/simulation/scenario.h"
 #include "rejoin/simulation/workload.h"
+#include "timeline/streams.h"
+#include "world/faults.h"
+#include "world/removable_spaces.h"
+#include "world/state_checks.h"
+#include "world/world.h"
 
 namespace rejoin::simulation {
 
-class Host;
-class World;
-
 class Healing {
  public:
-  explicit Healing(World& world) : world_(world) {}
+  Healing(World& world, Faults& faults, Clones& clones, StateChecks& checks, MemberChanges& members,
+          const Orchestrator& orchestrator, const RemovableSpaces& removable)
+      : world_(world),
+        faults_(faults),
+        clones_(clones),
+        checks_(checks),
+        members_(members),
+        orchestrator_(orchestrator),
+        removable_(removable) {}
+
+  // What some workloads add to the healing. Those of the others are null.
+  struct Hooks {
+    std::function<void()> heal_application;  // it then calls end_application()
+    std::function<void()> heal_fleet;
+    // These two say why the cluster is not at rest yet; empty when it is.
+    std::function<std::string()> settle_fleet;
+    std::function<std::string()> settle_attachments;
+    std::function<std::size_t(NodeIndex)> further_links;  // that add to a node's idle traffic
+  };
+  Hooks hooks;
 
   void begin();  // unless it has begun
   void end_application();
@@ -81,6 +102,13 @@ class Healing {
   void restart_from_disk();
 
   World& world_;
+  Faults& faults_;
+  Clones& clones_;
+  StateChecks& checks_;
+  MemberChanges& members_;
+  const Orchestrator& orchestrator_;
+  const RemovableSpaces& removable_;
+  Random random_ = world_.root_random().fork(for_liveness);
   Phase phase_ = Phase::storm;
   Duration phase_began_{0};
   Duration limit_began_{0};  // of the time limit for quiescence or silence

@@ -2,37 +2,37 @@
 #include <algorithm>
 #include <utility>
 
-#include "world/world.h"
+#include "world/healing.h"
 
 namespace rejoin::simulation {
 
 // Who belongs to the core of this run; false when all do, or none is to go on alone.
 bool Healing::draw_core() {
-  if (!world_.scenario_.liveness) return false;
-  const LivenessOptions& options = *world_.scenario_.liveness;
-  Random& random = world_.liveness_random_;
+  if (!world_.scenario().liveness) return false;
+  const LivenessOptions& options = *world_.scenario().liveness;
+  Random& random = random_;
   if (!random.chance(options.share)) return false;
-  std::vector<bool> inside(world_.hosts_.size());
-  for (const auto& name : options.core) inside[world_.services_->index_of.at(name)] = true;
+  std::vector<bool> inside(world_.hosts().size());
+  for (const auto& name : options.core) inside[world_.services().index_of.at(name)] = true;
   if (options.core.empty()) {
     // Grows from one node to its neighbours.
-    std::vector<NodeIndex> next{random.below(world_.hosts_.size())};
-    for (std::size_t many = 0; many < world_.hosts_.size() / 2 + 1;) {
+    std::vector<NodeIndex> next{random.below(world_.hosts().size())};
+    for (std::size_t many = 0; many < world_.hosts().size() / 2 + 1;) {
       const std::size_t drawn = random.below(next.size());
       const NodeIndex node = next[drawn];
       next.erase(next.begin() + static_cast<std::ptrdiff_t>(drawn));
       if (inside[node]) continue;
       inside[node] = true;
       ++many;
-      for (const auto& peer : world_.hosts_[node]->neighbours()) {
-        next.push_back(world_.services_->index_of.at(peer));
+      for (const auto& peer : world_.hosts()[node]->neighbours()) {
+        next.push_back(world_.services().index_of.at(peer));
       }
     }
   }
   const std::vector<Absence> others(options.others.begin(), options.others.end());
-  for (NodeIndex node = 0; node < world_.hosts_.size(); ++node) {
+  for (NodeIndex node = 0; node < world_.hosts().size(); ++node) {
     if (inside[node]) {
-      core_.push_back(world_.hosts_[node].get());
+      core_.push_back(world_.hosts()[node].get());
     } else {
       absent_[node] = others[random.below(others.size())];
     }
@@ -47,26 +47,26 @@ void Healing::heal_core() {
   for (const Host* host : core_) healed.push_back(host->index());
   for (const auto& [node, absence] : absent_) {
     if (world_.failed()) return;
-    world_.faults_->keep_away(node, absence, healed);
+    faults_.keep_away(node, absence, healed);
     world_.count("nodes left " + std::string(to_string(absence)), 1);
   }
   world_.moment("a core goes on alone" + who_is_alone());
   for (const Host* host : core_) {
-    for (const auto& space : world_.services_->spaces) {
+    for (const auto& space : world_.services().spaces) {
       if (world_.failed() || !world_.reachable(host->index()) || !world_.is_of_workload(space.name))
         continue;
-      if (const auto dot = world_.workload_->write_at(host->index(), space.name)) {
+      if (const auto dot = world_.workload().write_at(host->index(), space.name)) {
         proofs_.push_back({host->index(), space.name, *dot});
       }
     }
   }
-  if (!world_.failed()) check_core(world_.queue_.now() + converge_within_);
+  if (!world_.failed()) check_core(world_.queue().now() + converge_within_);
 }
 
 std::string Healing::who_is_alone() const {
   std::string text;
   for (const auto& [node, absence] : absent_) {
-    text += (text.empty() ? ", without " : " and ") + world_.hosts_[node]->name() + " (" +
+    text += (text.empty() ? ", without " : " and ") + world_.hosts()[node]->name() + " (" +
             std::string(to_string(absence)) + ')';
   }
   return phase_ == Phase::core_alone || phase_ == Phase::core_idle ? text : "";
@@ -74,7 +74,7 @@ std::string Healing::who_is_alone() const {
 
 std::string Healing::core_lags() const {
   for (const Proof& proof : proofs_) {
-    Host& writer = *world_.hosts_[proof.at];
+    Host& writer = *world_.hosts()[proof.at];
     const std::string what = "a write at " + writer.name() + " in " + proof.space;
     for (const Host* host : core_) {
       if (!host->document(proof.space).clock_with_retired().includes(proof.dot)) {
@@ -126,16 +126,17 @@ void Healing::check_core(Duration deadline) {
     restart_deadline();
     listen(Phase::core_idle, core_, converge_within_ + collection_time(), [this] {
       world_.count("cores that went on alone", 1);
-      world_.faults_->end_absences();
+      faults_.end_absences();
       if (!world_.failed()) heal_all();
     });
-  } else if (world_.queue_.now() >= deadline) {
+  } else if (world_.queue().now() >= deadline) {
     world_.fail(Promise::progress, "the healed core makes no progress" + who_is_alone() + ": " +
                                        lag + ' ' +
                                        std::to_string(converge_within_.count() / 1'000'000) +
                                        " s after it was healed");
   } else {
-    world_.queue_.after(std::chrono::milliseconds(250), [this, deadline] { check_core(deadline); });
+    world_.queue().after(std::chrono::milliseconds(250),
+                         [this, deadline] { check_core(deadline); });
   }
 }
 

@@ -5,14 +5,15 @@
 #include <string>
 
 #include "rejoin/simulation/workload.h"
+#include "world/orchestrator.h"
+#include "world/world.h"
 
 namespace rejoin::simulation {
 
-class World;
-
 class MemberChanges {
  public:
-  explicit MemberChanges(World& world) : world_(world) {}
+  MemberChanges(World& world, Orchestrator& orchestrator)
+      : world_(world), orchestrator_(orchestrator) {}
 
   void schedule();
   // Whether nodes keep who the members are in a space.
@@ -39,6 +40,7 @@ class MemberChanges {
   void check_stays_out(NodeIndex node, Duration stops_at);
 
   World& world_;
+  Orchestrator& orchestrator_;
   std::set<NodeIndex> left_;
   std::set<std::string> taken_out_;
   std::set<NodeIndex> changing_;  // during a turnover: leaving, or vacant

@@ -2,8 +2,7 @@
 
 #include <algorithm>
 
-#include "world/streams.h"
-#include "world/world.h"
+#include "timeline/streams.h"
 
 namespace rejoin::simulation {
 
@@ -13,7 +12,7 @@ constexpr char discovery_knob[] = "discover_interval";
 }  // namespace
 
 bool Orchestrator::has_discovery() const {
-  const Scenario& scenario = world_.scenario_;
+  const Scenario& scenario = world_.scenario();
   const auto knob = scenario.core.find(discovery_knob);
   return scenario.topology == Topology::overlay && !scenario.fleet && knob != scenario.core.end() &&
          knob->second.low > 0;
@@ -21,34 +20,34 @@ bool Orchestrator::has_discovery() const {
 
 void Orchestrator::start() {
   if (!has_discovery()) return;
-  random_ = world_.random_.fork(for_discovery);
-  for (const auto& host : world_.hosts_) {
-    const auto micros = random_.draw(world_.scenario_.core.at(discovery_knob));
+  random_ = world_.root_random().fork(for_discovery);
+  for (const auto& host : world_.hosts()) {
+    const auto micros = random_.draw(world_.scenario().core.at(discovery_knob));
     discover(host->index(), Duration(static_cast<std::int64_t>(micros)));
   }
 }
 
 // Each answer lacks half of the records, so that nodes first form islands.
 void Orchestrator::discover(NodeIndex node, Duration interval) {
-  for (const auto& other : world_.hosts_) {
+  for (const auto& other : world_.hosts()) {
     const NodeIndex index = other->index();
     if (random_.coin() || world_.failed() || !world_.reachable(node) || !world_.reachable(index) ||
-        !other->listens() || world_.network_->blocked(node, index)) {
+        !other->listens() || world_.network().blocked(node, index)) {
       continue;
     }
-    Host& host = *world_.hosts_[node];
+    Host& host = *world_.hosts()[node];
     if (!host.core_options().overlay) continue;
     host.operate(
         [&](node::Core& core) { core.discovered(other->member_name(), host.local_now()); });
     world_.count("nodes discovered", 1);
   }
-  world_.queue_.after(interval, [this, node, interval] { discover(node, interval); });
+  world_.queue().after(interval, [this, node, interval] { discover(node, interval); });
 }
 
 void Orchestrator::stop(NodeIndex node, const std::function<void()>& remove) {
   if (world_.failed()) return;
-  Host& host = *world_.hosts_[node];
-  if (world_.now() + 2 * stop_poll_interval >= world_.scenario_.duration) {
+  Host& host = *world_.hosts()[node];
+  if (world_.now() + 2 * stop_poll_interval >= world_.scenario().duration) {
     was_any_killed_ = true;
     return remove();
   }
@@ -62,11 +61,11 @@ void Orchestrator::stop(NodeIndex node, const std::function<void()>& remove) {
     });
   }
   if (!is_done) {
-    world_.queue_.after(stop_poll_interval, [this, node, remove] { stop(node, remove); });
+    world_.queue().after(stop_poll_interval, [this, node, remove] { stop(node, remove); });
     return;
   }
   Stopped& stopped = stopped_.emplace_back(Stopped{host.member_name(), {}});
-  for (const auto& space : world_.services_->spaces) {
+  for (const auto& space : world_.services().spaces) {
     if (space.durable) stopped.clocks[space.name] = host.document(space.name).clock();
   }
   world_.count("graceful stops", 1);
@@ -77,7 +76,7 @@ std::string Orchestrator::unsettled() const {
   const auto has_lost_data = [](const auto& host) {
     return host->disks_lost() > 0 || host->disk_betrayals() > 0;
   };
-  if (was_any_killed_ || std::ranges::any_of(world_.hosts_, has_lost_data)) return {};
+  if (was_any_killed_ || std::ranges::any_of(world_.hosts(), has_lost_data)) return {};
   for (const Stopped& stopped : stopped_) {
     for (const Host* host : world_.all_hosts()) {
       for (const auto& [space, clock] : stopped.clocks) {

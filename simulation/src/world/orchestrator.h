@@ -8,10 +8,9 @@
 #include <vector>
 
 #include "rejoin/simulation/workload.h"
+#include "world/world.h"
 
 namespace rejoin::simulation {
-
-class World;
 
 class Orchestrator {
  public:

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <functional>
 
-#include "world/world.h"
+#include "world/healing.h"
 
 namespace rejoin::simulation {
 
@@ -24,17 +24,17 @@ void for_each_bounded_counter(const MapView& map,
 std::string Healing::rights_out_of_reach() const {
   std::string found;
   std::vector<std::pair<Host*, std::string>> owners;
-  for (const auto& space : world_.services_->spaces) {
+  for (const auto& space : world_.services().spaces) {
     if (!space.durable) continue;
     const auto look = [&](const BoundedCounterView& counter) {
       for (const RightsHolder& holder : counter.holders()) {
-        const auto writer = world_.writers_.find(holder.replica);
-        if (writer == world_.writers_.end() || world_.members_.has_left(writer->second.host))
+        const auto writer = world_.writers().find(holder.replica);
+        if (writer == world_.writers().end() || members_.has_left(writer->second.host))
           continue;
-        if (world_.clones_.was_copied(writer->second.host)) continue;
-        Host& host = *world_.hosts_[writer->second.host];
+        if (clones_.was_copied(writer->second.host)) continue;
+        Host& host = *world_.hosts()[writer->second.host];
         // A node that has lost its claim continues the lineage until a peer shows it that claim.
-        const bool is_lineage_lost = std::ranges::any_of(world_.writers_, [&](const auto& other) {
+        const bool is_lineage_lost = std::ranges::any_of(world_.writers(), [&](const auto& other) {
           return other.second.host == host.index() &&
                  other.second.disks_lost != host.disks_lost() &&
                  other.first.is_kin_of(holder.replica);

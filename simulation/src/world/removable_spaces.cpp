@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "world/streams.h"
-#include "world/world.h"
+#include "timeline/streams.h"
 
 namespace rejoin::simulation {
 
@@ -26,7 +25,7 @@ bool lags_behind_neighbour(const Host& host, const Host& other, const std::strin
 }  // namespace
 
 void RemovableSpaces::start() {
-  for (std::uint64_t i = 0; i < world_.scenario_.workload.removable_spaces; ++i) {
+  for (std::uint64_t i = 0; i < world_.scenario().workload.removable_spaces; ++i) {
     spaces_.push_back({"removable-" + std::to_string(i)});
   }
   if (!spaces_.empty()) act(0);
@@ -34,8 +33,8 @@ void RemovableSpaces::start() {
 
 void RemovableSpaces::act(std::uint64_t step) {
   if (world_.healing()) return;
-  Random random = world_.random_.fork(for_removals).fork(step);
-  Host& host = *world_.hosts_[random.below(world_.hosts_.size())];
+  Random random = world_.root_random().fork(for_removals).fork(step);
+  Host& host = *world_.hosts()[random.below(world_.hosts().size())];
   if (is_running(host)) act_on(host, spaces_[random.below(spaces_.size())], random);
   world_.after(Duration(random.between_signed(1, pause_micros_max)),
                [this, step] { act(step + 1); });
@@ -48,7 +47,7 @@ void RemovableSpaces::act_on(Host& host, Space& space, Random& random) {
     return host.operate([&](node::Core& core) { (void)core.open_space(name, {}, now); });
   }
   space.durable.join(host.core().status(name, now).durable_clock);
-  Host& other = *world_.hosts_[random.below(world_.hosts_.size())];
+  Host& other = *world_.hosts()[random.below(world_.hosts().size())];
   const std::uint64_t action = random.below(200);
   if (action < 12) {
     begin_drop(host, name, other);

@@ -9,11 +9,9 @@
 
 #include "rejoin/crdt/clock.h"
 #include "rejoin/simulation/random.h"
+#include "world/world.h"
 
 namespace rejoin::simulation {
-
-class Host;
-class World;
 
 class RemovableSpaces {
  public:

@@ -7,15 +7,14 @@
 #include "check/certificate.h"
 #include "rejoin/crdt/clock.h"
 #include "rejoin/simulation/workload.h"
+#include "world/clones.h"
+#include "world/world.h"
 
 namespace rejoin::simulation {
 
-class Host;
-class World;
-
 class StateChecks {
  public:
-  explicit StateChecks(World& world) : world_(world) {}
+  StateChecks(World& world, const Clones& clones) : world_(world), clones_(clones) {}
 
   // Equal clocks have equal hashes, at any node and time.
   void certify(Host& host, const std::string& space);
@@ -30,6 +29,7 @@ class StateChecks {
   void check_peers_claims(Host& host);
 
   World& world_;
+  const Clones& clones_;
   std::map<std::string, CertificateChecker> certificates_;  // by space
   NodeIndex next_deep_check_ = 0;
 };

@@ -1,4 +1,5 @@
-// One run: the cluster, what happens to it, and everything that must hold.
+// The simulated cluster: its time, network and hosts, and the result so far. Workloads, faults and
+// checks work on it, and it knows none of them. Runner (runner/runner.h) puts them together.
 #pragma once
 
 #include <map>
@@ -7,36 +8,24 @@
 #include <string>
 #include <vector>
 
+#include "hosts/commits.h"
+#include "hosts/host.h"
 #include "measure/meter.h"
 #include "network/network.h"
 #include "network/priority_schedule.h"
 #include "rejoin/simulation/run.h"
-#include "world/clones.h"
-#include "world/commits.h"
-#include "world/connections.h"
-#include "world/event_queue.h"
-#include "world/faults.h"
-#include "world/healing.h"
-#include "world/host.h"
-#include "world/member_changes.h"
-#include "world/orchestrator.h"
-#include "world/removable_spaces.h"
-#include "world/state_checks.h"
-#include "world/step_limit.h"
-#include "world/trace.h"
+#include "timeline/event_queue.h"
+#include "timeline/trace.h"
 
 namespace rejoin::simulation {
 
-class Application;
-class AttachmentClients;
-class Fleet;
-
-class World final : public Cluster, public HostObserver, public FaultTargets {
+class World : public Cluster {
  public:
-  World(const Scenario& scenario, const RunOptions& options);
-  ~World() override;
-  RunResult run();
-  Measurements take_measurements() { return std::move(measured_); }  // of a deployment that has run
+  struct Writer {
+    NodeIndex host;
+    std::string space;
+    std::uint64_t disks_lost;  // of the host before it wrote under this id
+  };
 
   // ---- Cluster ----
   Duration now() const override { return queue_.now(); }
@@ -47,7 +36,6 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   bool begin_step(std::uint64_t client, std::uint64_t step) override;
   NodeIndex draw_node() override;
   const Scenario& scenario() const override { return scenario_; }
-  bool healing() const override { return healing_.has_begun(); }
   std::size_t node_count() const override { return hosts_.size(); }
   const std::string& node_name(NodeIndex node) const override { return host_at(node).name(); }
   NodeIndex node_index(const std::string& name) const override;
@@ -74,13 +62,8 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   void answer_requests(NodeIndex node, const std::string& space,
                        const node::AnswerRule& rule) override;
   bool durable_here(NodeIndex node, const std::string& space, const Dot& dot) override;
-  std::vector<std::string> durable_at(NodeIndex node, const std::string& space,
-                                      const Dot& dot) override;
   const node::CoreCounters& counters(NodeIndex node) const override {
     return running_host(node, "counters").core().counters();
-  }
-  std::vector<std::pair<std::string, std::uint64_t>> messages_sent() const override {
-    return {sent_kinds_.begin(), sent_kinds_.end()};
   }
   using Cluster::fail;
   void fail(Promise promise, const std::string& what) override;
@@ -96,50 +79,40 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
     if (recorder_) recorder_->explain(line);
   }
 
- private:
-  friend class Application;
-  friend class Clones;
-  friend class Connections;
-  friend class ExclusiveWorkload;
-  friend class Fleet;
-  friend class Healing;
-  friend class MemberChanges;
-  friend class Orchestrator;
-  friend class RemovableSpaces;
-  friend class Rogue;
-  friend class StateChecks;
+  // ---- Hosts. The Runner tells every part about a crash or a restart ----
+  const std::vector<std::unique_ptr<Host>>& hosts() const { return hosts_; }
+  std::vector<Host*> all_hosts() const;  // but those that are gone
+  // It has left, or is a device that is switched off.
+  virtual bool is_gone(NodeIndex node) const = 0;
+  virtual void crash(NodeIndex node, bool keep_disk) = 0;  // a node that is up
+  virtual void restart(NodeIndex node) = 0;                // a node that is down
 
-  struct Writer {
-    NodeIndex host;
-    std::string space;
-    std::uint64_t disks_lost;  // of the host before it wrote under this id
-  };
+  EventQueue& queue() { return queue_; }
+  Network& network() { return *network_; }
+  HostServices& services() { return *services_; }
+  Workload& workload() { return *workload_; }
+  const Random& root_random() const { return random_; }  // for forks (timeline/streams.h)
 
-  // ---- HostObserver ----
-  void clock_moved(Host& host, const std::string& space) override;
-  void send(Host& from, node::Send message) override {
-    connections_.send(from, std::move(message));
-  }
-  void dial(Host& from, const node::Dial& dial) override { connections_.dial(from, dial); }
-  void expired(Host& host) override;
-  void answered(Host& host, const node::RightsAnswers::Answer& answer) override;
-  void writes_as(Host& host, const std::string& space, const ReplicaId& replica) override;
-  void notice(Host& host, const node::Notice& notice) override;
-  void history(Host& host, const node::HistoryMessage& message) override;
-  void attachment(Host& host, const node::AttachmentMessage& message) override;
-  void store_damaged(Host& host) override;
-  void broken(Promise promise, const std::string& what) override { fail(promise, what); }
-  // ---- FaultTargets ----
-  void crash(NodeIndex node, bool keep_disk) override;
-  Clones& clones() override { return clones_; }
-  Connections& connections() override { return connections_; }
-  void restart(NodeIndex node) override;
-  void began(std::uint64_t id, const PlannedFault& fault) override {
-    if (meter_) meter_->cuts().began(id, fault);
-  }
-  void ended(std::uint64_t id) override {
-    if (meter_) meter_->cuts().ended(id);
-  }
+  // ---- Spaces and writes ----
+  bool is_durable(const std::string& space) const;
+  static bool is_of_workload(const std::string& space) { return space != node::members_space; }
+  const std::map<ReplicaId, Writer>& writers() const { return writers_; }
+  // Of Space::write_defaults(), which belong to no node.
+  std::set<ReplicaId>& default_writers() { return default_writers_; }
+  void note_commit(const Host& host, const std::string& space, const Event& event);
+  void note_losses(const Host& host);
+  // Meanwhile the workload reads for a check, and not for a client.
+  void set_inspecting(bool is_inspecting) { is_inspecting_ = is_inspecting; }
+
+  // ---- Reporting ----
+  RunResult& result() { return result_; }
+  Recorder* recorder() const { return recorder_.get(); }  // null when nobody records
+  bool is_observed() const { return trace_.enabled() || recorder_ != nullptr; }
+  void moment(const std::string& text);
+
+ protected:
+  World(const Scenario& scenario, const RunOptions& options);
+  Network& make_network(Endpoints& endpoints);
 
   // For the calls of a workload. They throw the exceptions of misuse.h.
   Host& host_at(NodeIndex node) const {
@@ -152,62 +125,25 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   }
   [[noreturn]] void throw_misuse(NodeIndex node, const char* call) const;
 
-  void run_steps();
-  void sending(Host& from, NodeIndex to, const node::Send& send);
-  bool is_durable(const std::string& space) const;
-  static bool is_of_workload(const std::string& space) { return space != node::members_space; }
-  // Tells the workload when the disk gave back less than it had acknowledged before.
-  void check_disk(Host& host, std::uint64_t betrayals_before);
-  // ---- world_setup.cpp ----
-  node::NodeOptions config_of(NodeIndex node, const std::vector<NodeIndex>& peers) const;
-  void make_hosts();
-  void deploy();
-  void free_idle_memory();
-
-  void note_commit(const Host& host, const std::string& space, const Event& event);
-  void note_losses(const Host& host);
-  void moment(const std::string& text);
-  void step();
-  std::vector<Host*> all_hosts() const;  // but those that are gone
-  bool is_gone(NodeIndex node) const;    // it has left, or is a device that is switched off
-  void finish();
-
   const Scenario& scenario_;
   const bool has_own_workload_;
   RunPlace* const place_;
-  const std::function<void(Duration)> progress_;
-  const std::uint64_t steps_end_;  // the run is broken off there
-  Random random_;
+  const Random random_;
   Random workload_random_;  // of the step under way
-  Random liveness_random_;
   EventQueue queue_;
   PrioritySchedule schedule_{queue_};
-  std::unique_ptr<Recorder> recorder_;  // null when nobody records
+  std::unique_ptr<Recorder> recorder_;
   Trace trace_;
   std::unique_ptr<Workload> workload_;
-  Fleet* fleet_ = nullptr;  // the workload, if it is one
-  Application* application_ = nullptr;  // likewise
   std::unique_ptr<Network> network_;
   std::unique_ptr<HostServices> services_;
   std::vector<std::unique_ptr<Host>> hosts_;
-  std::unique_ptr<Faults> faults_;
-  std::unique_ptr<AttachmentClients> attachments_;  // null without them
   std::map<ReplicaId, Writer> writers_;
-  std::set<ReplicaId> default_writers_;  // of Space::write_defaults(), which belong to no node
-  std::vector<std::pair<const char*, std::uint64_t>> sent_kinds_;  // few, and found by address
-  std::optional<StepLimit> step_limit_;
+  std::set<ReplicaId> default_writers_;
   Commits commits_;
   std::unique_ptr<Meter> meter_;  // of a deployment
-  Measurements measured_;
   RunResult result_;
-  Connections connections_{*this, scenario_.nodes.size()};
-  Clones clones_{*this};
-  MemberChanges members_{*this};
-  Orchestrator orchestrator_{*this};
-  RemovableSpaces removable_{*this};
-  StateChecks checks_{*this};
-  Healing healing_{*this};
-  bool is_inspecting_ = false;  // the workload reads for a check, and not for a client
+  bool is_inspecting_ = false;
 };
 
 }  // namespace rejoin::simulation

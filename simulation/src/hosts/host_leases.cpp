@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/lease.h"
-#include "world/host.h"
+#include "hosts/host.h"
 
 namespace rejoin::simulation {
 

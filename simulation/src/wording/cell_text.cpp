@@ -1,4 +1,4 @@
-#include "report/cell_text.h"
+#include "wording/cell_text.h"
 
 #include <algorithm>
 #include <map>
@@ -8,7 +8,7 @@
 #include "core/core.h"
 #include "rejoin/crdt/history.h"
 #include "rejoin/crdt/json.h"
-#include "report/printable.h"
+#include "wording/printable.h"
 
 namespace rejoin::simulation {
 namespace {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "world/host.h"
+#include "hosts/host.h"
 
 namespace rejoin::simulation {
 

@@ -8,7 +8,7 @@
 
 #include "rejoin/crdt/hash.h"
 #include "rejoin/simulation/scenario.h"
-#include "world/recorder.h"
+#include "timeline/recorder.h"
 
 namespace rejoin::simulation {
 

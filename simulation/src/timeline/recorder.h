@@ -12,7 +12,7 @@
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/event.h"
 #include "rejoin/simulation/recording.h"
-#include "world/event_queue.h"
+#include "timeline/event_queue.h"
 
 namespace rejoin::simulation {
 

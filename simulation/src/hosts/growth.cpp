@@ -1,4 +1,4 @@
-#include "world/growth.h"
+#include "hosts/growth.h"
 
 namespace rejoin::simulation {
 

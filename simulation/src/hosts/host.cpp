@@ -1,12 +1,13 @@
-#include "world/host.h"
+#include "hosts/host.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "config/startup.h"
+#include "disks/make_disk.h"
 #include "host/hosting.h"
-#include "runs/counter_names.h"
 #include "scenario/knobs.h"
+#include "wording/counter_names.h"
 
 namespace rejoin::simulation {
 

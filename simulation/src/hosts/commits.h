@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "hosts/host.h"
 #include "rejoin/simulation/run.h"
-#include "world/host.h"
 
 namespace rejoin::simulation {
 

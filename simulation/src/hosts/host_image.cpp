@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "config/startup.h"
+#include "hosts/host.h"
 #include "storage/badge_file.h"
-#include "world/host.h"
-#include "world/streams.h"
+#include "timeline/streams.h"
 
 namespace rejoin::simulation {
 

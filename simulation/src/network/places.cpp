@@ -1,4 +1,4 @@
-#include "scenario/places.h"
+#include "network/places.h"
 
 #include <algorithm>
 #include <filesystem>

@@ -1,8 +1,8 @@
-#include "world/commits.h"
+#include "hosts/commits.h"
 
 #include <algorithm>
 
-#include "runs/amounts.h"
+#include "wording/amounts.h"
 
 namespace rejoin::simulation {
 

@@ -2,20 +2,17 @@
 #include <algorithm>
 #include <limits>
 
-#include "application/application.h"
-#include "attachments/attachment_clients.h"
 #include "config/startup.h"
 #include "exclusive/exclusive_workload.h"
-#include "fleet/fleet.h"
 #include "network/topology.h"
 #include "rejoin/node/node.h"
 #include "rejoin/transport/zmq_transport.h"
+#include "runner/runner.h"
 #include "scenario/knobs.h"
+#include "timeline/streams.h"
 #include "workload/agents_workload.h"
 #include "workload/backlog_workload.h"
 #include "workload/spending_workload.h"
-#include "world/streams.h"
-#include "world/world.h"
 
 namespace rejoin::simulation {
 namespace {
@@ -24,11 +21,11 @@ namespace {
 // fixed cluster, a node knows only its peers.
 bool can_list_members(const Scenario& scenario) { return scenario.nodes.size() <= 1'024; }
 
-std::unique_ptr<Workload> workload_of(World& world, const RunOptions& options) {
+std::unique_ptr<Workload> workload_of(World& world, Faults& faults, const RunOptions& options) {
   if (options.workload) return options.workload();
   const Scenario& scenario = world.scenario();
   if (scenario.workload.exclusive_every.high > Duration(0))
-    return std::make_unique<ExclusiveWorkload>(world);
+    return std::make_unique<ExclusiveWorkload>(world, faults);
   if (scenario.workload.backlog_every.high > Duration(0))
     return make_backlog_workload(scenario.workload);
   if (scenario.workload.spending_every.high > Duration(0))
@@ -39,35 +36,30 @@ std::unique_ptr<Workload> workload_of(World& world, const RunOptions& options) {
 
 }  // namespace
 
-World::World(const Scenario& scenario, const RunOptions& options)
-    : scenario_(scenario),
-      has_own_workload_(options.workload != nullptr),
-      place_(options.place),
+Runner::Runner(const Scenario& scenario, const RunOptions& options)
+    : World(scenario, options),
       progress_(options.progress),
       steps_end_(options.steps.value_or(std::numeric_limits<std::uint64_t>::max())),
-      random_(options.seed),
-      workload_random_(random_.fork(for_workload)),
-      liveness_random_(random_.fork(for_liveness)),
-      recorder_(options.recording == nullptr
-                    ? nullptr
-                    : std::make_unique<Recorder>(*options.recording, scenario.nodes, queue_,
-                                                 options.recorded)),
-      trace_(options.trace, options.hash_trace, recorder_.get()) {
-  result_.seed = options.seed;
+      faults_(scenario, random_.fork(for_faults), queue_, make_network(connections_), schedule_,
+              trace_, hosts_, *this) {
   if (scenario.fleet) {
-    auto fleet = std::make_unique<Fleet>(*this, scenario, random_.fork(for_fleet));
+    auto fleet =
+        std::make_unique<Fleet>(*this, clones_, checks_, healing_, random_.fork(for_fleet));
     fleet_ = fleet.get();
+    healing_.hooks.heal_fleet = [this] { fleet_->heal(); };
+    healing_.hooks.settle_fleet = [this] { return fleet_->settle(); };
+    healing_.hooks.further_links = [this](NodeIndex node) { return fleet_->further_links(node); };
     workload_ = std::move(fleet);
     if (options.workload) fail(Promise::workload, "a [fleet] cannot run a workload of your own");
   } else {
-    workload_ = workload_of(*this, options);
+    workload_ = workload_of(*this, faults_, options);
   }
-  network_ = std::make_unique<Network>(scenario, random_, queue_, schedule_, trace_, connections_);
   services_ = std::make_unique<HostServices>(
       HostServices{queue_, schedule_, *network_, trace_, *this, workload_->spaces(), {}});
   application_ = dynamic_cast<Application*>(workload_.get());
   if (application_ != nullptr) {
-    application_->attach(*this);
+    application_->attach(*this, faults_, healing_);
+    healing_.hooks.heal_application = std::bind_front(&Application::begin_healing, application_);
     services_->make_process = std::bind_front(&Application::make_process, application_);
   }
   if (fleet_ != nullptr || members_.are_found_out() || can_list_members(scenario)) {
@@ -76,11 +68,10 @@ World::World(const Scenario& scenario, const RunOptions& options)
   if (fleet_ != nullptr) services_->spaces.back().nodes = fleet_->members();
   for (NodeIndex i = 0; i < scenario.nodes.size(); ++i) services_->index_of[scenario.nodes[i]] = i;
   make_hosts();
-  faults_ = std::make_unique<Faults>(scenario, random_.fork(for_faults), queue_, *network_,
-                                     schedule_, trace_, hosts_, *this);
   if (scenario.workload.attachments && application_ == nullptr) {
     attachments_ =
         std::make_unique<AttachmentClients>(*this, hosts_, random_.fork(for_attachments));
+    healing_.hooks.settle_attachments = [this] { return attachments_->unsettled(); };
   }
   if (scenario.deployment) deploy();
   free_idle_memory();
@@ -90,12 +81,17 @@ World::World(const Scenario& scenario, const RunOptions& options)
   }
 }
 
-World::~World() {
+Runner::~Runner() {
   if (application_ != nullptr) application_->stop();
+  // Hosts and workloads call this object, so they must not outlive it as members of its base.
+  meter_.reset();
+  attachments_.reset();
+  hosts_.clear();
+  workload_.reset();
 }
 
 // The node.toml that an operator would write for this node, unless the scenario names one.
-node::NodeOptions World::config_of(NodeIndex node, const std::vector<NodeIndex>& peers) const {
+node::NodeOptions Runner::config_of(NodeIndex node, const std::vector<NodeIndex>& peers) const {
   if (fleet_ != nullptr) return fleet_->layout().config_of(node);
   const std::string& name = scenario_.nodes[node];
   node::NodeOptions config;
@@ -127,7 +123,7 @@ node::NodeOptions World::config_of(NodeIndex node, const std::vector<NodeIndex>&
   return config;
 }
 
-void World::make_hosts() {
+void Runner::make_hosts() {
   const auto neighbours = dialled_by(scenario_, random_.fork(for_topology));
   const std::vector<Place> places = places_of(scenario_);
   std::uint64_t links = 0;
@@ -182,14 +178,14 @@ void World::make_hosts() {
   step_limit_.emplace(scenario_, links, exchange_interval);
 }
 
-void World::deploy() {
+void Runner::deploy() {
   Scenario ways = scenario_;
   if (ways.topology == Topology::overlay) ways.topology = Topology::mesh;
   meter_ = std::make_unique<Meter>(scenario_, hosts_, *services_, commits_,
                                    neighbours_of(ways, random_.fork(for_topology)));
 }
 
-void World::free_idle_memory() {
+void Runner::free_idle_memory() {
   for (const auto& host : hosts_) host->free_idle_memory();
   // Real nodes do it every second, which would dominate a long run.
   constexpr int times_max = 1'440;

@@ -16,15 +16,15 @@
 #include "core/core.h"
 #include "core/rights.h"
 #include "disks/disk.h"
+#include "hosts/host_process.h"
 #include "network/luck.h"
 #include "network/network.h"
 #include "network/priority_schedule.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/simulation/random.h"
 #include "rejoin/simulation/workload.h"
-#include "world/event_queue.h"
-#include "world/host_process.h"
-#include "world/trace.h"
+#include "timeline/event_queue.h"
+#include "timeline/trace.h"
 
 namespace rejoin::simulation {
 

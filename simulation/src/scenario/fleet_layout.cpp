@@ -1,4 +1,4 @@
-#include "fleet/layout.h"
+#include "scenario/fleet_layout.h"
 
 #include <algorithm>
 #include <map>

@@ -1,12 +1,12 @@
-#include "world/recorder.h"
+#include "timeline/recorder.h"
 
 #include <algorithm>
 #include <set>
 
 #include "host/paging.h"
-#include "report/cell_text.h"
-#include "report/printable.h"
 #include "wire/message.h"
+#include "wording/cell_text.h"
+#include "wording/printable.h"
 
 namespace rejoin::simulation {
 

@@ -1,11 +1,11 @@
-#include "report/printable.h"
+#include "wording/printable.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "rejoin/crdt/json.h"
 #include "rejoin/node/plain_text.h"
-#include "runs/amounts.h"
+#include "wording/amounts.h"
 
 namespace rejoin::simulation {
 namespace {

@@ -1,4 +1,4 @@
-#include "world/trace.h"
+#include "timeline/trace.h"
 
 #include <bit>
 #include <cstdio>

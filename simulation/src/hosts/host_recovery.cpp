@@ -1,7 +1,7 @@
 // What a host's disk gives back, judged by what it had acknowledged.
 #include <algorithm>
 
-#include "world/host.h"
+#include "hosts/host.h"
 
 namespace rejoin::simulation {
 

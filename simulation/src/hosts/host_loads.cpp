@@ -2,7 +2,7 @@
 #include <memory>
 #include <utility>
 
-#include "world/host.h"
+#include "hosts/host.h"
 
 namespace rejoin::simulation {
 

@@ -1,4 +1,4 @@
-#include "runs/amounts.h"
+#include "wording/amounts.h"
 
 #include <cmath>
 #include <cstdio>
