@@ -314,8 +314,9 @@ std::vector<std::string> Runner::durable_at(NodeIndex node, const std::string& s
       return there.space(space).ever_on_disk.includes(dot);
     };
     if (is_durable(space) && !clones_.any_named(peer, had_it)) {
-      fail(Promise::receipt, host.name() + " reported that " + dot.to_string() + " in " + space +
-                                 " is durable at " + peer + ", whose disk never had it");
+      std::string what = host.name() + " reported that " + dot.to_string() + " in " + space;
+      what.append(" is durable at ").append(peer).append(", whose disk never had it");
+      fail(Promise::receipt, what);
     }
   }
   // Workloads identify hosts by name.

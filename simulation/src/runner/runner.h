@@ -3,7 +3,6 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -99,7 +98,7 @@ class Runner final : public World, public HostObserver, public SendObserver, pub
   Application* application_ = nullptr;                             // likewise
   std::unique_ptr<AttachmentClients> attachments_;                 // null without them
   std::vector<std::pair<const char*, std::uint64_t>> sent_kinds_;  // few, and found by address
-  std::optional<StepLimit> step_limit_;
+  std::unique_ptr<StepLimit> step_limit_;
   Measurements measured_;
 };
 

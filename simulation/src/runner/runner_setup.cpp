@@ -5,6 +5,7 @@
 #include "config/startup.h"
 #include "exclusive/exclusive_workload.h"
 #include "network/topology.h"
+#include "rejoin/crdt/assert.h"
 #include "rejoin/node/node.h"
 #include "rejoin/transport/zmq_transport.h"
 #include "runner/runner.h"
@@ -146,6 +147,7 @@ void Runner::make_hosts() {
     HostOptions options;
     options.core = node::core_options(config);
     if (fleet_ != nullptr) {
+      REJOIN_ASSERT(options.core.overlay && config.overlay);
       options.core.overlay->site_contact = config.overlay->advertise;
       options.core.public_keys = fleet_->layout().public_keys_of(i);
     }
@@ -175,7 +177,7 @@ void Runner::make_hosts() {
     hosts_.push_back(std::make_unique<Host>(i, std::move(options), *services_,
                                             random_.fork(for_hosts).fork(label)));
   }
-  step_limit_.emplace(scenario_, links, exchange_interval);
+  step_limit_ = std::make_unique<StepLimit>(scenario_, links, exchange_interval);
 }
 
 void Runner::deploy() {
