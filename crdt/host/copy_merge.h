@@ -45,7 +45,7 @@ class CopyMerge {
   // checkpoint() must be durable. It may continue after `io`, as may begin(). After any other
   // error the merge must be given up: `malformed` blames the copy, and `busy` the document.
   Status advance(const Document& document, std::size_t bytes);
-  // The cells to write to the duplicate's source after begin() and each advance().
+  // The changed cells, to write to the duplicate's source after begin() and each advance().
   StoredCells checkpoint();
   bool has_followed(const Document& document) const;  // whether result() has all of its writes
   bool is_done() const;

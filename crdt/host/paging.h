@@ -176,6 +176,8 @@ StoredCells take_index_changes(Document& document, const std::string& header,
                                const StoredCells& dirty_cells);
 // That checkpoint is durable, and the source shows it. Does nothing if none is pending.
 void confirm_checkpoint(Document& document);
+// The header of the checkpoint that the source shows. Unset while another one is pending.
+std::optional<std::string> stored_header(const Document& document);
 // The next checkpoint removes the keys of deleted cells from the index.
 Status forget_deleted_keys(Document& document);
 
@@ -215,6 +217,9 @@ struct CopyPage {
   StoredCells cells;
   std::string position;  // of the next page
   std::string header;    // of the checkpoint; empty except in the last page
+  // Estimates in the units of total_bytes(): the cells up to `position`, and all of them.
+  std::uint64_t passed = 0;
+  std::uint64_t total = 0;
 
   std::string encoded() const;
   static Result<CopyPage> decode(std::string_view bytes);

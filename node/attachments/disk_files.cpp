@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,6 +13,7 @@
 #include "attachments/encrypted_files.h"
 #include "attachments/reference.h"
 #include "base/may_exist.h"
+#include "platform/disk_space.h"
 #include "platform/unix_socket.h"
 #include "rejoin/crdt/hex.h"
 #include "rejoin/node/replace_file.h"
@@ -26,8 +26,6 @@ namespace fs = std::filesystem;
 constexpr std::string_view top_folder = "attachments";
 constexpr std::string_view marker_suffix = ".removed";
 constexpr std::size_t space_hash_digits = 32;
-constexpr std::uint64_t reserved_bytes_max = std::uint64_t{256} << 20;
-constexpr std::uint64_t reserved_parts = 20;  // of a small disk
 
 std::string top_path(const std::string& directory) {
   return directory + '/' + std::string(top_folder);
@@ -47,13 +45,9 @@ Error file_error(const char* action, const std::string& folder, int reason) {
                     folder);
 }
 
-bool has_room(int file, std::size_t bytes) {
-  struct statvfs disk {};
-  if (::fstatvfs(file, &disk) != 0 || disk.f_blocks == 0) return true;
-  const std::uint64_t block = disk.f_frsize;
-  const std::uint64_t reserved =
-      std::min(reserved_bytes_max, disk.f_blocks * block / reserved_parts);
-  return disk.f_bavail * block >= reserved + bytes;
+bool has_room(const std::string& folder, std::size_t bytes) {
+  const auto disk = platform::disk_space(folder);
+  return !disk || disk->available >= disk->reserve() + bytes;
 }
 
 Status remove_folder(const fs::path& folder) {
@@ -144,7 +138,7 @@ Status DiskFiles::write(const std::string& name, std::uint64_t offset, std::stri
     file = open();
   }
   if (file.get() < 0) return file_error("write", folder_, errno);
-  if (!has_room(file.get(), bytes.size())) {
+  if (!has_room(folder_, bytes.size())) {
     return make_error(ErrorCode::disk_full,
                       "cannot write an attachment: the disk is nearly full, and the rest of it is "
                       "reserved for the store",

@@ -22,6 +22,7 @@ class PreparedStore : public CellStore {
   std::shared_ptr<CellSource> cells_of(const std::string& space) override {
     return store_->cells_of(space);
   }
+  SpareDisk spare_disk() const override { return store_->spare_disk(); }
   bool loads_on_demand() const override { return store_->loads_on_demand(); }
   Result<std::optional<StoredSpace>> load_space(const std::string& name) override {
     REJOIN_TRY_ASSIGN(std::optional<StoredSpace> space, store_->load_space(name));

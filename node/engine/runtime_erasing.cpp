@@ -1,4 +1,6 @@
 // Erasure requests: making them, listing them, and starting the thread that carries them out.
+#include <ranges>
+
 #include "engine/node_stopped.h"
 #include "engine/runtime.h"
 
@@ -59,22 +61,17 @@ std::vector<Erasure> Runtime::erasures(const std::string& space) {
   std::vector<Erasure> all;
   const auto core = core_.move(space);
   if (const Status woken = core.wake(space); !woken) throw LoadError(woken.error());
-  std::set<std::string> members = {options_.name};
-  for (const PeerStatus& peer : core->status(space, time_now()).peers) {
-    if (peer.carries) members.insert(peer.name);
-  }
-  if (options_.overlay) {
-    for (const MemberStatus& member : core->members()) members.insert(member.name);
-  }
   const std::vector<std::string> devices = core->devices_with(space);
   for (ErasureRequest& request : erasures_in(space, core->document(space))) {
-    for (const std::string& member : members) {
-      if (!request.told.done.contains(member)) request.told.open.push_back(member);
-    }
+    const auto done = std::views::keys(request.told.done);
+    const std::set<std::string> open = core->awaited_for(
+        space, Dot::parse(request.told.id).value_or(Dot()), {done.begin(), done.end()}, time_now());
+    request.told.open.assign(open.begin(), open.end());
     for (const std::string& device : devices)
       add_device(device, core->device_records().at(device), space, request.told);
     all.push_back(std::move(request.told));
   }
+  core.publish(true);
   return all;
 }
 
@@ -138,6 +135,15 @@ void Runtime::begin_erasing() {
 }
 
 Status Runtime::scrub_storage(const std::set<std::string>& spaces) {
+  // The request may have come with a merge, whose replaced cells are still stored.
+  constexpr std::chrono::seconds patience{10};
+  for (const std::string& space : spaces) {
+    const auto is_stored = [space](const Core& core) {
+      const std::optional<CatchUpStatus> catch_up = core.status(space, time_now()).catch_up;
+      return !catch_up || catch_up->phase != CatchUpStatus::Phase::storing;
+    };
+    (void)wait_until(space, is_stored, std::chrono::steady_clock::now() + patience);
+  }
   {
     const auto core = core_.move();
     const bool any = std::ranges::any_of(spaces, [&](const std::string& space) {

@@ -10,6 +10,7 @@
 #include "base/owner_only.h"
 #include "rejoin/node/space_names.h"
 #include "storage/changes.h"
+#include "storage/patching_visitor.h"
 #include "storage/snapshot/snapshot.h"
 #include "storage/snapshot/update.h"
 
@@ -254,7 +255,8 @@ struct Nobody : ScanVisitor {
 
 Status DiskStore::load(ScanVisitor& visitor) {
   UnpagedVisitor unpaged(visitor);
-  return read(unpaged, Scan::everything);
+  PatchingVisitor patching(unpaged);
+  return read(patching, Scan::everything);
 }
 
 Status DiskStore::load_lazily(ScanVisitor& visitor, bool always_verifies) {
@@ -351,7 +353,7 @@ Result<FoundCommits> DiskStore::read(ScanVisitor& visitor, Scan what) {
 
 Status DiskStore::load() {
   Nobody nobody;
-  return load(nobody);
+  return read(nobody, Scan::everything);
 }
 
 Status DiskStore::ensure_loaded() {

@@ -71,6 +71,7 @@ class DiskStore {
   }
 
   const SqliteOptions& options() const { return options_; }
+  bool is_on_real_disk() const { return has_real_files(vfs_); }
   const std::string& path() const { return path_; }
   std::int64_t format() const { return format_; }
   std::int64_t commits() const { return last_.commits; }  // as of the last load() or write

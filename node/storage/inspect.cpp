@@ -6,6 +6,7 @@
 #include "storage/disk_store.h"
 #include "storage/loading.h"
 #include "storage/space_opener.h"
+#include "store/patch.h"
 
 namespace rejoin::node {
 namespace {
@@ -81,10 +82,10 @@ Result<InspectedSpace> inspect_space(const sqlite::DiskStore& store, const std::
   sqlite::PagedLoader loader;
   CountingVisitor counter(loader);
   REJOIN_TRY(sqlite::deliver_space(*stored, counter, store.path()));
-  REJOIN_TRY(
-      paged.store->cells_of(name)->scan("", [&](std::string_view key, std::string_view bytes) {
-        return is_index_key(key) || counter.cell(stored->row.id, key, bytes).ok();
-      }));
+  REJOIN_TRY_ASSIGN(const auto cells, committed_cells(*paged.store, name));
+  REJOIN_TRY(cells->scan("", [&](std::string_view key, std::string_view bytes) {
+    return is_index_key(key) || counter.cell(stored->row.id, key, bytes).ok();
+  }));
   if (verifies) REJOIN_TRY(loader.verify(paged));
   REJOIN_TRY_ASSIGN(auto spaces, loader.open(paged, SpaceLoader::refuse_to_index, false));
   InspectedSpace inspected = std::move(counter.take_counted(std::move(spaces)).front());

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "rejoin/transport/blocked_signals.h"
+#include "store/patch.h"
 
 namespace rejoin::node::sqlite {
 
@@ -82,9 +83,9 @@ Status PagedLoader::verify(const PagedStorage& paged) const {
   for (const auto& [id, scanned] : spaces_) {
     const SpaceRow& row = scanned.row;
     if (row.header.empty() || is_auxiliary_name(row.name)) continue;
-    const Status sound =
-        build_index(row.header, row.state_hash, {paged.store->cells_of(row.name), paged.cache},
-                    [](const StoredCells&, std::size_t) { return Status(); });
+    REJOIN_TRY_ASSIGN(const auto cells, committed_cells(*paged.store, row.name));
+    const Status sound = build_index(row.header, row.state_hash, {cells, paged.cache},
+                                     [](const StoredCells&, std::size_t) { return Status(); });
     if (!sound) return make_error(sound.error().code, sound.error().message, "space " + row.name);
   }
   return {};

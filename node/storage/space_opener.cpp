@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "platform/disk_space.h"
 #include "rejoin/node/space_names.h"
 #include "storage/loading.h"
 
@@ -12,7 +13,19 @@ SpaceOpener::SpaceOpener(const DiskStore& store, std::shared_ptr<CellCache> cach
       cache_(std::move(cache)),
       path_(store.path()),
       verifies_(store.is_small()),
-      is_uncertain_(store.uncertain()) {}
+      is_uncertain_(store.uncertain()),
+      directory_(store.is_on_real_disk() ? store.options().directory : ""),
+      full_log_bytes_(store.options().vacuum_bytes_min) {}
+
+// A snapshot needs room for the commit logs and for its journal, and the next log fills meanwhile.
+SpareDisk SpaceOpener::spare_disk() const {
+  const auto disk = directory_.empty() ? std::nullopt : platform::disk_space(directory_);
+  if (!disk) return {};
+  const std::uint64_t for_snapshot = commit_bytes(directory_) + full_log_bytes_;
+  const std::uint64_t kept = for_snapshot + full_log_bytes_ + disk->reserve();
+  return {static_cast<std::int64_t>(disk->available) - static_cast<std::int64_t>(kept),
+          disk->available < for_snapshot};
+}
 
 Result<std::optional<StoredSpace>> SpaceOpener::read_space(
     const std::string& name, const std::shared_ptr<CellCache>& cache) {

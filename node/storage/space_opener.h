@@ -20,6 +20,7 @@ class SpaceOpener : public CellStore {
   std::shared_ptr<CellSource> cells_of(const std::string& space) override {
     return reader_->cells_of(space);
   }
+  SpareDisk spare_disk() const override;
   bool loads_on_demand() const override { return true; }
   Result<std::optional<StoredSpace>> load_space(const std::string& name) override {
     return read_space(name, cache_);
@@ -39,6 +40,8 @@ class SpaceOpener : public CellStore {
   const std::string path_;
   const bool verifies_;
   const bool is_uncertain_;
+  const std::string directory_;  // empty unless its files are real
+  const std::uint64_t full_log_bytes_;
 };
 
 // Passes the row and the records of a space to `to`. `path` is for errors.

@@ -2,6 +2,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -42,14 +44,48 @@ class CoreMerge : public FleetCluster {
     w.forget_traffic();
     w.heal();
   }
-  // Makes the node's disk hang from the batch on in which it duplicates its cells.
+  // Makes the node's disk hang from the batch on in which it begins a patch.
   bool hangs_in_merge(const std::string& name) {
     World::Machine& machine = w.machine(name);
     machine.on_write = [&machine, has_hung = false](const PersistBatch& batch) mutable {
-      const auto is_duplicate = [](const CellsRecord& record) { return record.space == "\1\1s"; };
-      if (!has_hung) machine.disk_hangs = has_hung = std::ranges::any_of(batch.cells, is_duplicate);
+      const auto is_patch = [](const CellsRecord& record) { return record.space == "\1\1s"; };
+      if (!has_hung) machine.disk_hangs = has_hung = std::ranges::any_of(batch.cells, is_patch);
     };
     return w.run_until([&] { return machine.disk_hangs; });
+  }
+  std::optional<CatchUpStatus> catch_up(const std::string& name) {
+    return w.core(name).status("s", w.now_of(name)).catch_up;
+  }
+  bool reaches(const std::string& name, CatchUpStatus::Phase phase) {
+    return w.run_until([&] { return catch_up(name) && catch_up(name)->phase == phase; });
+  }
+  std::size_t bytes_written_to(const std::string& name, const std::string& stored_name) {
+    std::size_t bytes = 0;
+    for (const auto& batch : w.machine(name).disk.batches()) {
+      for (const CellsRecord& record : batch->cells) {
+        if (record.space != stored_name) continue;
+        for (const auto& [key, cell] : record.cells) bytes += key.size() + cell.size();
+      }
+    }
+    return bytes;
+  }
+  bool has_cells(const std::string& name, const std::string& stored_name) {
+    bool has = false;
+    EXPECT_TRUE(w.machine(name).cells->cells_of(stored_name)->scan("", [&](auto, auto) {
+      has = true;
+      return false;
+    }));
+    return has;
+  }
+  // Without the others, so that they cannot repair it.
+  void expect_disk_has_its_state(const std::string& name) {
+    w.isolate(name);
+    w.run_for(seconds(1));
+    const StateHash hash = w.document(name).hash();
+    w.crash(name);
+    w.start(name);
+    EXPECT_EQ(w.document(name).hash(), hash);
+    w.heal();
   }
   const CoreCounters& counters(const std::string& name) { return w.core(name).counters(); }
   void expect_converged() {
@@ -83,6 +119,154 @@ TEST_F(CoreMerge, a_node_takes_local_writes_while_it_merges) {
   EXPECT_EQ(counters("hub").copies_adopted, 1U);
   expect_converged();
   EXPECT_EQ(w.document("shop").cell_count(), 501U + writes);
+}
+
+TEST_F(CoreMerge, a_merge_and_a_rebase_write_only_the_cells_that_change) {
+  start();
+  fill(w, "hub", 10'000, "stock", 100);
+  ASSERT_TRUE(w.converge());
+  write_apart(patience);
+  expect_converged();
+  EXPECT_EQ(counters("shop").rebases, 1U);
+  for (const char* name : {"hub", "shop"}) {
+    EXPECT_GT(bytes_written_to(name, "\1\1s"), 50'000U) << name;
+    EXPECT_LT(bytes_written_to(name, "\1\1s"), 200'000U) << name;
+  }
+}
+
+TEST_F(CoreMerge, checkpoints_change_any_cell_while_a_patch_is_written_and_folded_in) {
+  start();
+  fill(w, "hub", 500, "stock", 100);
+  ASSERT_TRUE(w.converge());
+  write_apart(seconds(1), 0);
+  ASSERT_TRUE(reaches("hub", CatchUpStatus::Phase::merging));
+  int stored_meanwhile = 0;
+  for (int round = 0; round < 10'000 && catch_up("hub"); ++round) {
+    const bool is_storing =
+        catch_up("hub").value_or(CatchUpStatus()).phase == CatchUpStatus::Phase::storing;
+    stored_meanwhile += is_storing ? 1 : 0;
+    for (int i = round % 20; i < 500; i += 20)
+      w.put("hub", (is_storing ? "sale" : "stock") + std::to_string(i), round);
+    w.core("hub").checkpoint("s", false);
+    w.drain("hub");
+    w.run_for(milliseconds(3));
+  }
+  EXPECT_GT(stored_meanwhile, 1);
+  EXPECT_EQ(counters("hub").copies_adopted, 1U);
+  expect_disk_has_its_state("hub");
+  expect_converged();
+}
+
+TEST_F(CoreMerge, a_checkpoint_outranks_the_part_of_a_patch_in_its_batch) {
+  start();
+  write_apart(seconds(1), 0);
+  ASSERT_TRUE(reaches("hub", CatchUpStatus::Phase::storing));
+  World::Machine& hub = w.machine("hub");
+  ASSERT_TRUE(w.run_until([&] { return hub.writing && hub.writing->checkpoints.empty(); }));
+  // The next part is queued while this write's batch is on its way to the disk.
+  w.put("hub", "first", 1);
+  ASSERT_TRUE(w.run_until([&] { return hub.writing && !hub.writing->log.empty(); }));
+  hub.disk_hangs = true;
+  w.run_for(milliseconds(5));
+  fill(w, "hub", 500, "sale");
+  hub.disk_hangs = false;
+  expect_disk_has_its_state("hub");
+}
+
+TEST_F(CoreMerge, a_restart_at_any_time_leaves_all_of_a_merge_or_nothing) {
+  start();
+  write_apart(seconds(1), 0);
+  ASSERT_TRUE(reaches("hub", CatchUpStatus::Phase::storing));
+  ASSERT_TRUE(w.run_until([&] { return !catch_up("hub"); }));
+  w.run_for(seconds(1));
+  std::set<std::size_t> cell_counts;
+  for (FakeDisk disk = w.machine("hub").disk; !cell_counts.contains(1); disk.lose_last(1)) {
+    for (const StoredSpace& space : disk.load()) {  // which verifies the state hash
+      if (space.name == "s") cell_counts.insert(space.document.cell_count());
+    }
+    ASSERT_FALSE(HasFailure());
+  }
+  EXPECT_EQ(cell_counts, (std::set<std::size_t>{1, 501}));
+}
+
+TEST_F(CoreMerge, a_patch_is_folded_in_after_a_restart_and_before_an_erasure) {
+  start();
+  write_apart(seconds(1), 0);
+  ASSERT_TRUE(reaches("hub", CatchUpStatus::Phase::storing));
+  w.isolate("hub");
+  const std::size_t batches = w.machine("hub").disk.batches().size();
+  ASSERT_TRUE(w.run_until([&] { return w.machine("hub").disk.batches().size() > batches + 3; }));
+  w.crash("hub");
+  w.start("hub");
+  EXPECT_EQ(w.core("hub").forget_deleted("s").error().code, ErrorCode::busy);
+  w.run_for(seconds(1));
+  EXPECT_TRUE(w.core("hub").forget_deleted("s"));
+  EXPECT_FALSE(has_cells("hub", "\1\1s"));
+  expect_disk_has_its_state("hub");
+  EXPECT_EQ(w.document("hub").cell_count(), 501U);
+}
+
+TEST_F(CoreMerge, an_upload_continues_after_each_rebase) {
+  start();
+  write_apart(patience, 0);
+  w.isolate("shop");
+  fill(w, "shop", 12'000, "receipt", 100);
+  w.network.bytes_per_second = 10'000;
+  w.heal();
+  for (int i = 0; i < 100 && counters("hub").copies_adopted == 0; ++i) {
+    w.put("hub", "price", i);
+    w.run_for(seconds(5));
+  }
+  EXPECT_EQ(counters("hub").copies_adopted, 1U);
+  EXPECT_GT(counters("shop").rebases, 2U);
+  EXPECT_LT((w.bytes_sent[{"shop", "chunk"}]), 1'500'000U);
+  expect_converged();
+}
+
+TEST_F(CoreMerge, the_status_estimates_when_an_upload_ends) {
+  start();
+  write_apart(seconds(1), 0);
+  w.network.bytes_per_second = 4000;
+  ASSERT_TRUE(w.run_until([&] { return catch_up("hub") && catch_up("hub")->percent >= 30; }));
+  const CatchUpStatus seen = catch_up("hub").value_or(CatchUpStatus());
+  EXPECT_EQ(seen.peer, "shop");
+  EXPECT_LT(seen.percent, 60U);
+  EXPECT_NE(w.core("hub").devices(w.now_of("hub")).at(0).reason.find("% done"), std::string::npos);
+  const microseconds seen_at = w.now;
+  ASSERT_TRUE(reaches("hub", CatchUpStatus::Phase::merging));
+  const double taken = std::chrono::duration<double>(w.now - seen_at).count();
+  EXPECT_NEAR(static_cast<double>(seen.seconds_left.value_or(0)), taken, taken / 2);
+}
+
+TEST_F(CoreMerge, a_copy_waits_for_disk_space_and_then_continues) {
+  start();
+  write_apart(seconds(1), 0);
+  ASSERT_TRUE(w.run_until([&] { return catch_up("hub") && catch_up("hub")->percent >= 50; }));
+  w.machine("hub").cells->spare.bytes = -3'000'000;
+  ASSERT_TRUE(reaches("hub", CatchUpStatus::Phase::waiting_for_disk));
+  const std::size_t staged = bytes_written_to("hub", "\1s");
+  w.run_for(seconds(8));
+  EXPECT_LT(bytes_written_to("hub", "\1s"), staged + 5000);
+  EXPECT_EQ(w.core("hub").peer_problems(w.now_of("hub")),
+            std::vector<std::string>{"'s' cannot catch up with 'shop', and is waiting for at least "
+                                     "4 MB more free disk space"});
+  w.machine("hub").cells->spare = {};
+  expect_converged();
+  EXPECT_EQ(counters("hub").copies_resumed, 1U);
+  EXPECT_TRUE(w.core("hub").peer_problems(w.now_of("hub")).empty());
+}
+
+TEST_F(CoreMerge, a_copy_gives_its_disk_space_to_local_writes_and_does_not_take_it_again) {
+  start();
+  write_apart(seconds(1), 0);
+  ASSERT_TRUE(w.run_until([&] { return catch_up("hub") && catch_up("hub")->percent >= 50; }));
+  w.machine("hub").cells->spare = {-3'000'000, true};
+  ASSERT_TRUE(w.run_until([&] { return !has_cells("hub", "\1s"); }));
+  w.machine("hub").cells->spare = {20'000, false};
+  w.run_for(seconds(8));
+  EXPECT_FALSE(has_cells("hub", "\1s"));
+  w.machine("hub").cells->spare = {};
+  expect_converged();
 }
 
 TEST_F(CoreMerge, a_stale_device_rebases_on_a_copy) {

@@ -37,7 +37,7 @@ class ReplicaTest : public ::testing::Test {
   template <class Input, class... Arguments>
   Effects run(const Input& input, const Arguments&... arguments) {
     Effects effects;
-    Step step(context, view, replica, effects);
+    Step step(context, view, holders, replica, effects);
     (void)input(step, arguments...);
     machine::finish(step);
     return effects;
@@ -89,13 +89,14 @@ class ReplicaTest : public ::testing::Test {
   Context context;
   BatchQueue log{context};
   MemberList members{context};
+  ReplicaSet holders{context, members};
   DeviceIndex devices{context};
   PeerTable peers{context, members, devices};
   Timekeeper time{context, peers};
   HubTimes hubs;
   RestoreWait restore;
   Debts debts;
-  NodeView view{peers, members, devices, log, time, hubs, restore, debts};
+  NodeView view{peers, devices, log, time, hubs, restore, debts};
   const Peer& peer = peers.add("b", true);
   Replica replica{"s", 0, true, Document(ReplicaId::from_words(1, 1)), 1U << 20};
   std::uint64_t ticket = 0;
@@ -225,7 +226,7 @@ TEST_F(ReplicaTest, an_id_of_the_last_round_is_in_use_until_its_member_reports_a
   replica.round.writers = {theirs.writer};
   const auto is_in_use = [&] {
     Effects effects;
-    return rounds::is_in_use(Step(context, view, replica, effects), id);
+    return rounds::is_in_use(Step(context, view, holders, replica, effects), id);
   };
 
   replica.progress(peer).writer = ReplicaId();

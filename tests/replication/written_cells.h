@@ -16,6 +16,7 @@ namespace rejoin::node::worlds {
 class WrittenCells : public CellStore {
  public:
   std::shared_ptr<CellSource> cells_of(const std::string& space) override { return source(space); }
+  SpareDisk spare_disk() const override { return spare; }
 
   void write(const PersistBatch& batch) {
     for (const std::string& space : batch.dropped) source(space)->cells.clear();
@@ -24,6 +25,8 @@ class WrittenCells : public CellStore {
     for (const auto& record : batch.cells) source(record.space)->write(record.cells);
   }
   void fail_next_read(const std::string& space) { source(space)->fails_once = true; }
+
+  SpareDisk spare;
 
  private:
   struct Source : MapSource {

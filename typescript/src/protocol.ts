@@ -1683,6 +1683,13 @@ export interface components {
         repaired_clocks: string[];
         set_aside_store: string;
         spaces: {
+          catch_up: {
+            peer: string;
+            percent: number;
+            phase: string;
+            seconds_left: number | null;
+            text: string;
+          } | null;
           cells: number;
           clock: components["schemas"]["clock"];
           dormant: boolean;

@@ -103,6 +103,11 @@ void print_status(const json& status, std::ostream& out) {
         << object_of(space, "clock").size() << " replicas (" << writes(space, "durable_clock")
         << " durable locally), " << number(space, "cells") << " cells, " << number(space, "touches")
         << " tombstones\n";
+    if (const json catch_up = object_of(space, "catch_up"); !catch_up.empty()) {
+      const std::string peer = line_of(catch_up, "peer");
+      out << "  sync    " << line_of(catch_up, "text") << (peer.empty() ? "" : " (" + peer + ")")
+          << "\n";
+    }
     const auto peers = objects_of(space, "peers");
     if (peers.empty()) continue;
     Table table({"peer", "state", "writes", "durable", "lag"});

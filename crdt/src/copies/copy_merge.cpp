@@ -125,7 +125,11 @@ class CopyMerge::Impl {
 
   StoredCells checkpoint() {
     StoredCells cells;
-    result_.take_dirty([&](Document::StoredCell cell) { cells.push_back(std::move(cell)); });
+    result_.take_dirty([&](Document::StoredCell cell) {
+      const auto stored = judged_.extract(cell.key);
+      if (!stored || stored.mapped() != hash_bytes(cell.bytes)) cells.push_back(std::move(cell));
+    });
+    judged_.clear();
     // Without a header it can be neither opened nor copied: its clock is ahead of its cells.
     for (Document::StoredCell& cell : take_index_changes(result_, "", cells)) {
       cells.push_back(std::move(cell));
@@ -219,9 +223,11 @@ class CopyMerge::Impl {
     for (; root != complete_.roots().end() && *root < end; ++root) {
       const std::string limit = std::min(end, end_of_subtree(*root));
       std::string reached = limit;
-      scan_part(
-          own_cells(), std::max(from, *root), reached, bytes_left,
-          [&](std::string_view key, std::string_view) { part.try_emplace(std::string(key)); });
+      scan_part(own_cells(), std::max(from, *root), reached, bytes_left,
+                [&](std::string_view key, std::string_view cell) {
+                  part.try_emplace(std::string(key));
+                  judged_.insert_or_assign(std::string(key), hash_bytes(cell));
+                });
       if (reached < limit) end = reached;
     }
     return part;
@@ -382,6 +388,8 @@ class CopyMerge::Impl {
   std::unique_ptr<Rebase> rebase_;
   std::size_t removed_min_ = 0;
   std::vector<ReplicaIndex> numbers_;  // in the duplicate, by those of the copy
+  // The hashes of the own cells that were read since the last checkpoint. Most stay as they are.
+  std::map<std::string, StateHash> judged_;
   // Of the cell at the cursor, if its join has begun.
   std::unique_ptr<SequenceMerge> sequence_;
   bool has_added_removals_ = false;

@@ -56,6 +56,10 @@ StoredCells take_index_changes(Document& document, const std::string& header,
 
 void confirm_checkpoint(Document& document) { pager_of(document).confirm_checkpoint(); }
 
+std::optional<std::string> stored_header(const Document& document) {
+  return pager_of(document).index().stored_header();
+}
+
 Status forget_deleted_keys(Document& document) {
   Pager& pager = pager_of(document);
   pager.index().clear_journal();
@@ -114,7 +118,9 @@ std::size_t backlog_bytes(const Document& document, const Clock& base, std::size
 Result<CopyPage> copy_page(const Document& document, const std::string& position,
                            std::size_t bytes) {
   try {
-    return pager_of(document).index().copy_page(position, bytes);
+    REJOIN_TRY_ASSIGN(CopyPage page, pager_of(document).index().copy_page(position, bytes));
+    page.total = total_bytes(document);
+    return page;
   } catch (const LoadError& failure) {
     return failure.error();
   }

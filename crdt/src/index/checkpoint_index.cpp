@@ -77,7 +77,8 @@ void CheckpointIndex::append_journal(const std::string& header, const StoredCell
     root_.journal_keys = 0;
   };
   const std::size_t half = std::max(journal_keys_min_, root_.live / live_cells_per_journal_key);
-  const std::size_t weight = dirty_cells.size() + entry_overhead_keys;
+  // Most steps of a merge change nothing, and must not displace the entries that a copy needs.
+  const std::size_t weight = dirty_cells.empty() ? 1 : dirty_cells.size() + entry_overhead_keys;
   const bool is_kept = !std::exchange(is_journal_void_, false) && weight <= 2 * half;
   if (!is_kept) {
     drop_until(number);

@@ -33,6 +33,9 @@ class CheckpointIndex {
   // Adds the entries and the root summary to `index_cells`. `totals` describes the state.
   void checkpoint(const std::string& header, const StoredCells& dirty_cells,
                   const RootSummary& totals, StoredCells& index_cells);
+  std::optional<std::string> stored_header() const {
+    return pending_ || durable_.header.empty() ? std::nullopt : std::optional(durable_.header);
+  }
   bool confirm();  // false if no checkpoint is pending
 
   // ---- Journal ----

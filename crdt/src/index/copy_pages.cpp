@@ -12,6 +12,7 @@
 namespace rejoin {
 
 struct CheckpointIndex::CopyPosition {
+  std::uint64_t passed = 0;      // CopyPage::passed
   std::uint64_t checkpoint = 0;  // the cells before the cursor are at least this recent
   std::uint64_t link = 0;
   std::uint64_t newest = 0;  // and at most this recent
@@ -23,6 +24,7 @@ struct CheckpointIndex::CopyPosition {
   std::string encoded() const {
     std::string bytes;
     Writer out(bytes);
+    out.varint(passed);
     out.varint(checkpoint);
     out.fixed64(link);
     out.varint(newest);
@@ -35,13 +37,9 @@ struct CheckpointIndex::CopyPosition {
 
   static std::optional<CopyPosition> decode(std::string_view bytes) {
     Reader in(bytes);
-    const CopyPosition position{in.varint(),
-                                in.fixed64(),
-                                in.varint(),
-                                in.fixed64(),
-                                in.varint(),
-                                in.u8() != 0,
-                                std::string(in.raw(in.remaining()))};
+    const CopyPosition position{
+        in.varint(),  in.varint(), in.fixed64(), in.varint(),
+        in.fixed64(), in.varint(), in.u8() != 0, std::string(in.raw(in.remaining()))};
     return in.ok() ? std::optional(position) : std::nullopt;
   }
 };
@@ -132,7 +130,7 @@ Result<CopyPage> CheckpointIndex::copy_page(const std::string& after, std::size_
       !copy_changes(position, out)) {
     page.restarts = true;
     page.cells.clear();
-    position = {durable_.number, durable_.link};
+    position = {0, durable_.number, durable_.link};
   }
 
   if (position.checkpoint == durable_.number && !position.is_at_end) {
@@ -142,8 +140,10 @@ Result<CopyPage> CheckpointIndex::copy_page(const std::string& after, std::size_
                [&](std::string_view key, std::string_view content) {
                  position.is_at_end = !out.is_full();
                  position.cursor = key;
-                 if (position.is_at_end) out.add(key, content, false);
-                 return position.is_at_end;
+                 if (!position.is_at_end) return false;
+                 out.add(key, content, false);
+                 if (!is_index_key(key)) position.passed += node_overhead_bytes + content.size();
+                 return true;
                });
   }
   // The source may have moved on to the pending checkpoint. If it has not by now, every cell that
@@ -157,6 +157,7 @@ Result<CopyPage> CheckpointIndex::copy_page(const std::string& after, std::size_
     if (!partial) page.cells.push_back({summary_key({}), root});
     page.header = durable_.header;
   }
+  page.passed = position.passed;
   page.position =
       base && partial ? PartialCopy::position(*base, position.encoded()) : position.encoded();
   return page;
@@ -169,6 +170,8 @@ std::string CopyPage::encoded() const {
   out.u8(restarts ? 1 : 0);
   out.bytes(position);
   out.bytes(header);
+  out.varint(passed);
+  out.varint(total);
   for (const auto& [key, bytes] : cells) {
     out.bytes(key);
     out.bytes(bytes);
@@ -185,6 +188,8 @@ Result<CopyPage> CopyPage::decode(std::string_view bytes) {
   page.restarts = in.varint_at_most(1) != 0;
   page.position = in.bytes(in.remaining());
   page.header = in.bytes(in.remaining());
+  page.passed = in.varint();
+  page.total = in.varint();
   while (in.ok() && !in.at_end()) {
     Document::StoredCell& cell = page.cells.emplace_back();
     cell.key = in.bytes(in.remaining());

@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -399,7 +400,8 @@ class Core {
   // Evicts what exceeds the cache. take_batch() does so too. Call it after reading a document.
   void trim_cache();
   // The next checkpoint removes the keys of deleted cells from the space's index, and any
-  // incomplete copy of the space is discarded.
+  // incomplete copy of the space is discarded. `busy` while the status of its catch-up is
+  // `storing`.
   Status forget_deleted(const std::string& space);
 
   // Opens a space that the storage gave back, or a new one. `invalid_argument` for a bad name or
@@ -606,6 +608,10 @@ class Core {
   // then are here. `invalid_argument` if this node is not a member.
   Result<std::vector<std::string>> run_stability_round(const std::string& space,
                                                        std::chrono::microseconds since, Now now);
+  // The nodes, apart from those that have `answered`, that may have a copy of the space from before
+  // this write. It starts a stability round if only that can tell.
+  std::set<std::string> awaited_for(const std::string& space, const Dot& write,
+                                    const std::set<std::string>& answered, Now now);
 
   // ---- Devices ----
 

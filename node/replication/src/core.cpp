@@ -75,6 +75,8 @@ void Core::trim_cache() { impl_->cache.trim(); }
 Status Core::forget_deleted(const std::string& name) {
   REJOIN_TRY_ASSIGN(OpenSpace* const space, impl_->waker.find(name));
   if (!space || !is_paged(space->replica.document())) return {};
+  if (space->replica.copy.is_folding())
+    return make_error(ErrorCode::busy, "the result of a merge is being stored", name);
   impl_->driver.run(*space, copies::discard);
   return forget_deleted_keys(space->replica.document());
 }

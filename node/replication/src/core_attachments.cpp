@@ -88,6 +88,26 @@ Result<std::vector<std::string>> Core::run_stability_round(const std::string& na
   return awaited;
 }
 
+// A device waits for its hubs and siblings, and a member for the outsiders that it is linked with.
+std::set<std::string> Core::awaited_for(const std::string& name, const Dot& write,
+                                        const std::set<std::string>& answered, Now now) {
+  impl_->context.now = now;
+  std::set<std::string> names;
+  OpenSpace* space = impl_->try_wake(name);
+  if (space == nullptr) return names;
+  impl_->driver.run(*space, [&](Step& step) {
+    for (std::string& holder : step.holders.names()) names.insert(std::move(holder));
+    for (const Peer& peer : impl_->listed_peers(step.replica, now)) {
+      if (grant() != nullptr && !peer.policy.may_read(name)) continue;
+      names.insert(peer.name);
+    }
+    std::erase_if(names, [&](const std::string& node) {
+      return answered.contains(node) || rounds::is_known_to_lack(step, node, write);
+    });
+  });
+  return names;
+}
+
 bool Core::is_mark_stable(const std::string& name) const {
   const OpenSpace* space = impl_->catalog.find(name);
   return space != nullptr &&

@@ -5,6 +5,7 @@
 
 #include "core_impl.h"
 #include "host/hosting.h"
+#include "replica/catch_up_status.h"
 #include "replica/collection.h"
 
 namespace rejoin::node {
@@ -13,10 +14,10 @@ namespace {
 
 // The members that have held up garbage collection or expiry for `member_away_after`.
 std::vector<std::string> blocking_members(const Part& node, const NodeView& view,
+                                          const MemberList& members, const ReplicaSet& holders,
                                           const Catalog& catalog, const Driver& driver) {
-  const MemberList& members = view.members;
   std::vector<std::string> names;
-  for (const std::string& member : members.awaited()) {
+  for (const std::string& member : holders.names()) {
     const Peer* peer = view.peers.find(member);
     const bool is_missed = members.has_overlay() && members.life_of(member) != Life::alive;
     const bool is_away =
@@ -157,7 +158,8 @@ std::vector<std::string> Core::peer_problems(Now now) const {
     problems.push_back(std::string("this hub ") + unconfirmed_restore_text);
   std::ranges::move(impl_->debt_ledger.problems(), std::back_inserter(problems));
   for (const std::string& member :
-       blocking_members(impl_->node, impl_->view, impl_->catalog, impl_->driver)) {
+       blocking_members(impl_->node, impl_->view, impl_->members, impl_->all_members,
+                        impl_->catalog, impl_->driver)) {
     std::string& text =
         problems.emplace_back("garbage collection and expiry have been blocked by '" + member);
     text +=
@@ -167,6 +169,11 @@ std::vector<std::string> Core::peer_problems(Now now) const {
   }
   for (const auto& space : impl_->catalog.all()) {
     const Replica& replica = space->replica;
+    if (const auto catch_up = catch_up_status(replica, impl_->peers, now.monotonic);
+        catch_up && catch_up->phase == CatchUpStatus::Phase::waiting_for_disk) {
+      problems.push_back("'" + replica.name + "' cannot catch up with '" + catch_up->peer +
+                         "', and is " + catch_up->to_string());
+    }
     if (impl_->local_held.has_any(replica.name)) {
       problems.push_back("values of '" + replica.name +
                          "' that the hubs do not have are held here; see `rejoin held list`");

@@ -58,7 +58,8 @@ std::vector<HeldWrite> Core::local_held_writes(const std::string& space) const {
 const DeviceRecords& Core::device_records() const { return impl_->devices.records; }
 
 std::vector<DeviceStatus> Core::devices(Now now) const {
-  return device_statuses(impl_->node, impl_->view, impl_->catalog, impl_->identities, now);
+  return device_statuses(impl_->node, impl_->view, impl_->members, impl_->catalog,
+                         impl_->identities, now);
 }
 
 std::uint64_t Core::keys_version() const { return impl_->context.keys_version; }

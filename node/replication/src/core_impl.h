@@ -48,6 +48,8 @@ struct Core::Impl {
   void start_member_list();
 
   bool is_listed(const Peer& peer, Now now) const;  // in a space's status
+  std::vector<std::reference_wrapper<const Peer>> listed_peers(const Replica& replica,
+                                                               Now now) const;
   PeerStatus link_status(const Peer& peer, const std::vector<ClockFlaw>& flaws, Now now) const;
   PeerStatus peer_status(OpenSpace& space, const Peer& peer, const std::vector<ClockFlaw>& flaws,
                          Now now) const;
@@ -71,6 +73,7 @@ struct Core::Impl {
   // log/, members/, peers/, time/
   BatchQueue log{context};
   MemberList members{context};
+  const ReplicaSet all_members{context, members};
   DeviceIndex devices{context};
   PeerTable peers{context, members, devices};
   Sender sender{context, peers, log};
@@ -80,14 +83,14 @@ struct Core::Impl {
   HubTimes hubs;
   RestoreWait restore_wait;
   Debts debts;
-  const NodeView view{peers, members, devices, log, timekeeper, hubs, restore_wait, debts};
+  const NodeView view{peers, devices, log, timekeeper, hubs, restore_wait, debts};
 
   // catalog/
   DormantIndex dormant{context, log};
   Catalog catalog{context, dormant, peers};
   Agenda agenda{context, catalog};
   TransferSlots slots{context, catalog, peers};
-  Driver driver{context, view, {agenda, catalog, log, peers, sender, slots}};
+  Driver driver{context, view, {agenda, all_members, catalog, log, peers, sender, slots}};
   Leases leases{context, view, catalog, driver};
   Cache cache{context, catalog, driver, log};
   Loads loads{context, {cache, catalog, driver, peers}};
@@ -107,7 +110,7 @@ struct Core::Impl {
   Removals removals{context,
                     {agenda, catalog, devices, dormant, driver, held, loads, local_held, log,
                      members, opener, peers, sender, waker}};
-  Succession succession{context, {catalog, dormant, driver, members, peers, restore_wait}};
+  Succession succession{context, {catalog, dormant, driver, all_members, peers, restore_wait}};
 
   // links/
   Reporter reporter{context, {catalog, local_held, log, opener, timekeeper}};
@@ -133,8 +136,8 @@ struct Core::Impl {
   Registry registry{context,
                     {catalog, driver, hellos, devices, members, neighbours, opener, peers, sender}};
   HubSettings hub_settings{context, {hellos, devices, members, neighbours, peers}};
-  Recovery recovery{context, {catalog, devices, members, peers, succession, restore_wait}};
-  Seats seats{context, {catalog, dormant, driver, members, membership, peers}};
+  Recovery recovery{context, {catalog, devices, all_members, peers, succession, restore_wait}};
+  Seats seats{context, {all_members, catalog, dormant, driver, members, membership, peers}};
   Departure departure{context,
                       {catalog, dormancy, dormant, members, membership, peers, search, seats}};
 

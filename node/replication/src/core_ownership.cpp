@@ -30,7 +30,7 @@ void Core::end_turn(const std::string& name, Now now) {
 std::optional<Status> Core::owns(const std::string& name) const {
   const OpenSpace* space = impl_->catalog.find(name);
   if (space == nullptr) return Status(impl_->not_open(name));
-  if (ownership::is_held(impl_->node, impl_->view, space->replica)) return Status();
+  if (impl_->driver.is_owned(*space)) return Status();
   const std::string& refusal = space->replica.ownership.refusal;
   if (refusal.empty()) return std::nullopt;
   return Status(make_error(ErrorCode::busy, "this node cannot obtain the ownership of '" + name +
@@ -60,8 +60,7 @@ bool Core::may_be_device(const std::string& name, const ReplicaId& writer) const
   if (space == nullptr || impl_->node.is_device() || impl_->members.device_patience == Micros{0})
     return false;
   return impl_->driver.ask(*space, [&](const Step& step) {
-    return std::ranges::count(heirs::candidates(step, step.node.members),
-                              heirs::contact(step, writer).name) == 0;
+    return std::ranges::count(step.holders.names(), heirs::contact(step, writer).name) == 0;
   });
 }
 

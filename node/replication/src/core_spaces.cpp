@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "core_impl.h"
+#include "replica/catch_up_status.h"
 #include "replica/staleness.h"
 #include "replica/writer.h"
 
@@ -69,6 +70,18 @@ bool Core::Impl::is_listed(const Peer& peer, Now now) const {
          (members.has_overlay() && is_isolated && !identities.trouble_with(peer, now).empty());
 }
 
+// A hub lists its devices in devices().
+std::vector<std::reference_wrapper<const Peer>> Core::Impl::listed_peers(const Replica& replica,
+                                                                         Now now) const {
+  const std::span<const Slot> siblings(replica.devices.data(),
+                                       context.grant ? replica.devices.size() : 0);
+  std::vector<std::reference_wrapper<const Peer>> listed;
+  for (const Peer& peer : PeerTable::Audience(peers, siblings)) {
+    if (is_listed(peer, now)) listed.emplace_back(peer);
+  }
+  return listed;
+}
+
 PeerStatus Core::Impl::link_status(const Peer& peer, const std::vector<ClockFlaw>& flaws,
                                    Now now) const {
   PeerStatus status;
@@ -120,13 +133,9 @@ SpaceStatus Core::status(const std::string& name, Now now) const {
   status.touches = state.touches;
   status.waiting_events = replica.waiting.count();
   const std::vector<ClockFlaw> flaws = wrong_clocks(now);
-  // A hub lists its devices in devices().
-  const std::span<const Slot> siblings(replica.devices.data(),
-                                       grant() ? replica.devices.size() : 0);
-  for (const Peer& peer : PeerTable::Audience(impl_->peers, siblings)) {
-    if (impl_->is_listed(peer, now))
-      status.peers.push_back(impl_->peer_status(*space, peer, flaws, now));
-  }
+  for (const Peer& peer : impl_->listed_peers(replica, now))
+    status.peers.push_back(impl_->peer_status(*space, peer, flaws, now));
+  status.catch_up = catch_up_status(replica, impl_->peers, now.monotonic);
   return status;
 }
 

@@ -4,6 +4,7 @@
 
 #include "core/core.h"
 #include "rejoin/crdt/delta.h"
+#include "store/patch.h"
 
 namespace rejoin::node {
 namespace {
@@ -59,7 +60,8 @@ Status SpaceLoader::refuse_to_index(const PersistBatch& /*batch*/) {
 
 Status SpaceLoader::open_paged(std::string_view header, const PagedStorage& paged,
                                const WriteBatch& storage, bool verifies) {
-  const Paging paging{paged.store->cells_of(space_.name), paged.cache};
+  REJOIN_TRY_ASSIGN(space_.cells, committed_cells(*paged.store, space_.name));
+  const Paging paging{space_.cells, paged.cache};
   if (is_system_space(space_.name)) {  // the protocol reads it everywhere, so it stays in memory
     Status status = header.empty() ? Status() : this->header(header);
     const Status scanned =

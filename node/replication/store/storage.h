@@ -113,6 +113,13 @@ struct StoredSpace {
   bool last_writes_uncertain = false;
   // What the node keeps beside the storage.
   HistoryPolicy history = HistoryPolicy::none();
+  std::shared_ptr<CellSource> cells = {};  // from which a paged document reads
+};
+
+// The free disk space beyond what local writes and the store's maintenance need.
+struct SpareDisk {
+  std::int64_t bytes = INT64_MAX;
+  bool is_overdrawn = false;  // they are about to fail
 };
 
 // Reads the cells that a storage holds, so that durable spaces need not fit into memory.
@@ -122,6 +129,7 @@ class CellStore {
   // The source follows the cells when they move to another name. It is empty if the space has not
   // been written yet.
   virtual std::shared_ptr<CellSource> cells_of(const std::string& space) = 0;
+  virtual SpareDisk spare_disk() const { return {}; }
 
   // Whether load_space() and space_names() are implemented. Both reflect every batch whose write
   // has returned, and any thread may call them while other batches are being written.
@@ -132,8 +140,8 @@ class CellStore {
   virtual Result<std::optional<StoredSpace>> load_space(const std::string& /*name*/) {
     return make_error(ErrorCode::unsupported_version, "this storage cannot load a single space");
   }
-  // load_space() in two steps. The first counts in `cache` instead, and may run while batches change
-  // the space, which makes its result meaningless. The second is for a result that is used.
+  // load_space() in two steps. The first counts in `cache` instead, and may run while batches
+  // change the space, which makes its result meaningless. The second is for a result that is used.
   virtual Result<std::optional<StoredSpace>> read_space(
       const std::string& /*name*/, const std::shared_ptr<CellCache>& /*cache*/) {
     return make_error(ErrorCode::unsupported_version, "this storage cannot read a space ahead");

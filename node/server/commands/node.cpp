@@ -35,6 +35,15 @@ json peer_json(const PeerStatus& peer) {
           {"durable", clock_json(peer.durable)}};
 }
 
+json catch_up_json(const CatchUpStatus& catch_up) {
+  constexpr std::array phases{"receiving", "merging", "storing", "waiting_for_disk"};
+  return {{"peer", catch_up.peer},
+          {"phase", phases.at(static_cast<std::size_t>(catch_up.phase))},
+          {"percent", catch_up.percent},
+          {"seconds_left", catch_up.seconds_left ? json(*catch_up.seconds_left) : json()},
+          {"text", catch_up.to_string()}};
+}
+
 json space_json(const SpaceStatus& space) {
   json peers = json::array();
   for (const PeerStatus& peer : space.peers) peers.push_back(peer_json(peer));
@@ -49,6 +58,7 @@ json space_json(const SpaceStatus& space) {
           {"cells", space.cells},
           {"touches", space.touches},
           {"waiting_events", space.waiting_events},
+          {"catch_up", space.catch_up ? catch_up_json(*space.catch_up) : json()},
           {"peers", std::move(peers)}};
 }
 
@@ -85,6 +95,8 @@ const char* const status_fields =
     "clock, "
     "durable_clock: clock, token: token, cells: integer, touches: integer, waiting_events: "
     "integer, "
+    "catch_up: {peer: text, phase: text, percent: integer, seconds_left: integer | null, text: "
+    "text} | null, "
     "peers: [{name: text, alive: boolean, idle: boolean, silent_ms: integer | null, lag: integer, "
     "carries: boolean, replica: text | null, trouble: text, applied: clock, durable: clock}]}], "
     "next: text | null, totals: {awake: integer, dormant: integer}, "

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/core.h"
+#include "store/patch.h"
 
 namespace rejoin::simulation {
 
@@ -16,6 +17,12 @@ class ModelDisk::Cells : public node::CellStore {
     auto& source = sources_[space];
     if (!source) source = std::make_shared<Source>(disk_, space);
     return source;
+  }
+
+  // A disk that was full stays nearly so for some time.
+  node::SpareDisk spare_disk() const override {
+    if (disk_.tight_measurements_ == 0) return {};
+    return {-1, --disk_.tight_measurements_ == 1};
   }
 
   bool loads_on_demand() const override { return true; }
@@ -131,7 +138,16 @@ Result<node::StoredSpace> ModelDisk::open_space(const std::string& name, const K
     REJOIN_TRY(loader.open_paged(kept.header, {cells_, cache}, write_index, verifies));
   } else if (kept.checkpointed) {
     REJOIN_TRY(loader.header(kept.header));
-    for (const auto& [key, bytes] : kept.cells) REJOIN_TRY(loader.cell(key, bytes));
+    const bool is_patched = kept.cells.contains(node::patch::mark_key);
+    const Kept none;
+    const auto& patch = (is_patched ? spaces_.at(node::patch::name_for(name)) : none).cells;
+    for (const auto& [key, bytes] : kept.cells) {
+      if (!patch.contains(key)) REJOIN_TRY(loader.cell(key, bytes));
+    }
+    for (const auto& [key, stored] : patch) {
+      const std::string_view bytes = node::patch::decode(stored);
+      if (!bytes.empty()) REJOIN_TRY(loader.cell(key, bytes));
+    }
   }
   for (const auto& record : kept.log) REJOIN_TRY(loader.record(record.kind, record.bytes));
   return loader.finish();
@@ -139,8 +155,9 @@ Result<node::StoredSpace> ModelDisk::open_space(const std::string& name, const K
 
 Status ModelDisk::write(const node::PersistBatch& batch) {
   if (has(DiskFault::refuses_writes)) {
-    return luck_().coin() ? make_error(ErrorCode::disk_full, "the simulated disk is full")
-                          : make_error(ErrorCode::io, "the simulated disk rejected the write");
+    if (!luck_().coin()) return make_error(ErrorCode::io, "the simulated disk rejected the write");
+    tight_measurements_ = 4;
+    return make_error(ErrorCode::disk_full, "the simulated disk is full");
   }
   if (std::exchange(has_unused_catalog_, false)) {  // it would go stale
     REJOIN_TRY(write({.spaces = {},

@@ -151,6 +151,7 @@ class ModelDisk : public Disk {
   bool crashed_ = false;
   bool has_unused_catalog_ = false;
   std::optional<std::uint64_t> reads_left_;  // until one fails
+  int tight_measurements_ = 0;               // of the spare space, that find none
   std::shared_ptr<Cells> cells_;             // of the running process
 };
 

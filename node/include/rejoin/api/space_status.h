@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,25 @@ struct PeerStatus {
   bool was_heard() const { return alive || silent_millis > 0; }
 };
 
+// How far a node has come in taking in many of a peer's writes at once.
+struct CatchUpStatus {
+  enum class Phase : std::uint8_t {
+    receiving,
+    merging,           // everything has arrived
+    storing,           // the result is visible and durable, and is moved into place on disk
+    waiting_for_disk,  // it leaves the rest of the disk to local writes
+  };
+
+  std::string peer = {};  // empty while storing
+  Phase phase = Phase::receiving;
+  unsigned percent = 0;                            // an estimate of what has arrived
+  std::optional<std::uint64_t> seconds_left = {};  // an estimate, until the rest has arrived
+  std::uint64_t missing_disk_bytes = 0;            // at least, while it waits for the disk
+
+  // For example, "receiving, 40% done, about 90 s left".
+  std::string to_string() const;
+};
+
 // A node's copy of a space, at one moment.
 struct SpaceStatus {
   std::string name;
@@ -42,6 +62,7 @@ struct SpaceStatus {
   std::size_t waiting_events = 0;  // that wait for their causal dependencies
   std::vector<PeerStatus> peers;
   bool dormant = false;  // it is only on disk, until it is used
+  std::optional<CatchUpStatus> catch_up = {};
 };
 
 }  // namespace rejoin::node

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "replica/adoption.h"
+
 namespace rejoin::node {
 
 namespace {
@@ -54,12 +56,15 @@ BatchDraft Batches::take(bool defers_checkpoints) {
     }
     auto due = uses_.driver.run(*space, persistence::begin_batch);
     if (!due) continue;
-    if (defers_checkpoints && !due->is_small && replica.kind == Replica::Kind::user) {
+    if (defers_checkpoints && !due->is_small && replica.kind == Replica::Kind::user &&
+        !replica.copy.patch) {
       deferred.emplace_back(space, *std::move(due));
       continue;
     }
     StoredCells index;
     checkpoints.push_back(due->encode(replica.document(), index));
+    if (replica.copy.patch)
+      uses_.driver.run(*space, adoption::on_checkpoint, checkpoints.back().dirty_cells, index);
     if (is_paged(replica.document())) log.add(CellsRecord{replica.name, std::move(index)});
   }
   uses_.dormant.begin_batch();

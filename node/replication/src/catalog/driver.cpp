@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "replica/machine.h"
+#include "replica/ownership.h"
 
 namespace rejoin::node {
 
@@ -23,6 +24,14 @@ void Driver::run_deferred(OpenSpace& space) {
     const Peer& peer = uses_.peers.at(input.peer);
     if (peer.epoch == input.epoch) run(space, input.function, peer);
   }
+}
+
+std::uint64_t Driver::ownership_version() const {
+  return ownership::version(*this, view_, uses_.all_members);
+}
+
+bool Driver::is_owned(const OpenSpace& space) const {
+  return space.replica.ownership.held_in == ownership_version();
 }
 
 void Driver::finish(OpenSpace& space, Step& step) {

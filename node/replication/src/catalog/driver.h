@@ -19,6 +19,7 @@ class Driver : Part {
  public:
   struct Uses {
     Agenda& agenda;
+    const ReplicaSet& all_members;  // the holders of every space
     Catalog& catalog;
     BatchQueue& log;
     PeerTable& peers;
@@ -33,7 +34,7 @@ class Driver : Part {
   template <class Input, class... Arguments>
   auto run(OpenSpace& space, const Input& input, Arguments&&... arguments) {
     Effects effects;
-    Step step(context(), view_, space.replica, effects);
+    Step step(context(), view_, uses_.all_members, space.replica, effects);
     const auto call = [&] {
       try {
         return input(step, std::forward<Arguments>(arguments)...);
@@ -63,9 +64,11 @@ class Driver : Part {
   template <class Query, class... Arguments>
   auto ask(OpenSpace& space, const Query& query, const Arguments&... arguments) const {
     Effects none;
-    const Step step(context(), view_, space.replica, none);
+    const Step step(context(), view_, uses_.all_members, space.replica, none);
     return query(step, arguments...);
   }
+  std::uint64_t ownership_version() const;
+  bool is_owned(const OpenSpace& space) const;  // by this process; it leaves the document lent
   // A write by the core itself.
   Result<Committed> write(OpenSpace& space, const std::string& author, const std::string& note,
                           const commits::Write& change) {

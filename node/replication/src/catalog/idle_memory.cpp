@@ -40,7 +40,7 @@ std::size_t drop_delivered_events(Step& step, std::size_t bytes_kept, std::size_
   constexpr Micros time_kept = std::chrono::seconds(2);
   std::vector<const Progress*> receivers;
   for (const Peer& peer : step.node.peers.all()) {
-    const bool is_awaited = peer.configured || (peer.belongs && step.node.members.has_full_mesh());
+    const bool is_awaited = peer.configured || (peer.belongs && step.holders.has_full_mesh());
     if (!(peer.alive || is_awaited) || !step.replica.is_shared_with(peer)) continue;
     receivers.push_back(step.replica.find(peer));
     if (receivers.back() == nullptr) return 0;

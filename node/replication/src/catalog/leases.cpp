@@ -8,7 +8,6 @@
 #include "host/paging.h"
 #include "rejoin/crdt/clock_doubt.h"
 #include "replica/expiry.h"
-#include "replica/ownership.h"
 #include "replica/persistence.h"
 
 namespace rejoin::node {
@@ -89,7 +88,7 @@ void Leases::renew(OpenSpace& space) {
   Lease& lease = *loan.lease;
   lease.terms_ = terms_;
   lease.is_writable_ = driver_.ask(space, commits::is_prepared);
-  lease.is_owner_ = ownership::is_held(*this, view_, replica);
+  lease.is_owner_ = driver_.is_owned(space);
   lease.clock_ = context().clock;
   set_clock_doubt(document, view_.time.doubt());
   if (is_paged(document)) {
@@ -112,7 +111,7 @@ void Leases::renew(OpenSpace& space) {
 
 Lease::Terms::Versions Leases::versions() const {
   return {.keys = context().keys_version,
-          .ownership = ownership::version(*this, view_),
+          .ownership = driver_.ownership_version(),
           .is_log_full = view_.log.is_full(0, 0)};
 }
 

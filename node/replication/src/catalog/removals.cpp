@@ -43,7 +43,7 @@ void Removals::remove(OpenSpace& space, bool is_deleted) {
     uses_.driver.run(space, [&](Step& step) {
       step.append_now(DropRecord{replica.name});
       step.append_now(DropRecord{staging_name(replica.name)});
-      step.append_now(DropRecord{copies::duplicate_name(replica.name)});
+      step.append_now(DropRecord{patch::name_for(replica.name)});
     });
   }
   // A later replica of that name must not inherit the record.
@@ -63,7 +63,7 @@ void Removals::discard(const DormantRow& row, bool is_deleted) {
   removed_.push_back({row.name, is_deleted, true});
   uses_.log.add(DropRecord{row.name});
   uses_.log.add(DropRecord{staging_name(row.name)});
-  uses_.log.add(DropRecord{copies::duplicate_name(row.name)});
+  uses_.log.add(DropRecord{patch::name_for(row.name)});
   uses_.dormant.remove(row);
   uses_.dormant.request_batch();
   uses_.log.close_window();

@@ -23,7 +23,7 @@ class Succession : Part {
     Catalog& catalog;
     DormantIndex& dormant;
     Driver& driver;
-    const MemberList& members;
+    const ReplicaSet& members;
     PeerTable& peers;
     const RestoreWait& restore;
   };

@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "replica/catch_up_status.h"
+
 namespace rejoin::node {
 
 namespace {
@@ -33,12 +35,23 @@ std::string describe_missing_attachments(const Catalog& catalog, const Peer& dev
   return "";
 }
 
-std::string describe_missing_writes(const Part& node, const NodeView& view, const Peer& device,
+std::string describe_upload(const Catalog& catalog, const PeerTable& peers, const Peer& device,
+                            Micros now) {
+  for (const OpenSpace* space : catalog.spaces_of(device)) {
+    const std::optional<CatchUpStatus> upload = catch_up_status(space->replica, peers, now);
+    if (!upload || upload->peer != device.name) continue;
+    return "its writes in '" + space->replica.name + "' have not all arrived: this hub is " +
+           upload->to_string();
+  }
+  return "";
+}
+
+std::string describe_missing_writes(const Part& node, const MemberList& members, const Peer& device,
                                     const DeviceSync& sync, Micros behind_for) {
   if (sync.first_stale != nullptr) {
     std::string text = "it must rebase '" + sync.first_stale->name + "' before it can sync";
-    for (const auto& [name, entry] : view.members.entries) {
-      if (view.members.life_of(name) != Life::alive && !MemberEntry(entry).leaf)
+    for (const auto& [name, entry] : members.entries) {
+      if (members.life_of(name) != Life::alive && !MemberEntry(entry).leaf)
         return text += ", which may wait for the unreachable member '" + name + "'";
     }
     return text;
@@ -57,8 +70,9 @@ std::string describe_missing_writes(const Part& node, const NodeView& view, cons
              : "it is catching up";
 }
 
-DeviceStatus connected_status(const Part& node, const NodeView& view, const Catalog& catalog,
-                              const Peer& device, std::string trouble, Now at) {
+DeviceStatus connected_status(const Part& node, const NodeView& view, const MemberList& members,
+                              const Catalog& catalog, const Peer& device, std::string trouble,
+                              Now at) {
   const auto wall_time = [&](Micros time) {
     return at.wall_millis -
            static_cast<std::uint64_t>((at.monotonic - time) / std::chrono::milliseconds(1));
@@ -79,15 +93,18 @@ DeviceStatus connected_status(const Part& node, const NodeView& view, const Cata
   std::string& reason = status.reason = std::move(trouble);
   if (reason.empty()) reason = find_obstacle(node.options(), catalog, device);
   if (reason.empty() && !status.problems.empty()) reason = status.problems.front();
+  if (reason.empty() && !sync.is_level())
+    reason = describe_upload(catalog, view.peers, device, at.monotonic);
   if (reason.empty())
-    reason = describe_missing_writes(node, view, device, sync, at.monotonic - since);
+    reason = describe_missing_writes(node, members, device, sync, at.monotonic - since);
   if (reason.empty()) reason = describe_missing_attachments(catalog, device);
   status.state = reason.empty() ? DeviceStatus::State::synced : DeviceStatus::State::behind;
   return status;
 }
 
 DeviceStatus recorded_status(const std::string& own_name, const NodeView& view,
-                             const std::string& name, const DeviceRecord& record, Now at) {
+                             const MemberList& members, const std::string& name,
+                             const DeviceRecord& record, Now at) {
   using State = DeviceStatus::State;
   std::map<std::string, DeviceRecord::Link> links = record.links;
   const auto& unwritten = view.devices.unwritten_links;
@@ -97,8 +114,8 @@ DeviceStatus recorded_status(const std::string& own_name, const NodeView& view,
   status.state = links.empty() ? State::invited : State::offline;
   for (const auto& [hub, link] : links) {
     const bool is_other_hub = hub != own_name;
-    const bool is_up = link.is_up && is_other_hub && view.members.is_member(hub) &&
-                       view.members.life_of(hub) == Life::alive;
+    const bool is_up =
+        link.is_up && is_other_hub && members.is_member(hub) && members.life_of(hub) == Life::alive;
     const bool is_better = std::pair(is_up, link.since_millis) >
                            std::pair(status.state == State::elsewhere, status.since_millis);
     if (!is_better) continue;
@@ -146,18 +163,18 @@ DeviceSync::DeviceSync(const Catalog& catalog, const Peer& device)
 }
 
 std::vector<DeviceStatus> device_statuses(const Part& node, const NodeView& view,
-                                          const Catalog& catalog, const Identities& identities,
-                                          Now at) {
+                                          const MemberList& members, const Catalog& catalog,
+                                          const Identities& identities, Now at) {
   std::map<std::string, DeviceStatus> by_name;
   for (const Peer& peer : view.peers.devices()) {
     if (!peer.alive || !peer.policy.dependent || !peer.policy.primary) continue;
     by_name[peer.name] =
-        connected_status(node, view, catalog, peer, identities.trouble_with(peer, at), at);
+        connected_status(node, view, members, catalog, peer, identities.trouble_with(peer, at), at);
   }
   for (const auto& [name, record] : view.devices.records) {
     if (by_name.contains(name) || (record.is_removed && !record.invitation)) continue;
     DeviceStatus& status = by_name[name] =
-        recorded_status(node.options().name, view, name, record, at);
+        recorded_status(node.options().name, view, members, name, record, at);
     const Peer* peer = view.peers.find(name);
     if (peer != nullptr && status.reason.empty() && !record.is_revoked)
       status.reason = identities.trouble_with(*peer, at);

@@ -27,7 +27,7 @@ struct DeviceSync {
 };
 
 std::vector<DeviceStatus> device_statuses(const Part& node, const NodeView& view,
-                                          const Catalog& catalog, const Identities& identities,
-                                          Now at);
+                                          const MemberList& members, const Catalog& catalog,
+                                          const Identities& identities, Now at);
 
 }  // namespace rejoin::node

@@ -45,7 +45,7 @@ void Recovery::note_answers() {
 
 // A restore empties the member list, so the backup's members count until another node has sent it.
 std::set<std::string> Recovery::awaited_members(const Badge::Restore& restored) const {
-  const MemberList& members = uses_.members;
+  const ReplicaSet& members = uses_.members;
   if (is_device()) return {};  // it asks a hub after every start
   std::set<std::string> names(members.witnesses().begin(), members.witnesses().end());
   names.insert(options().members.begin(), options().members.end());

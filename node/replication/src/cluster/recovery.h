@@ -15,7 +15,7 @@ class Recovery : Part {
   struct Uses {
     const Catalog& catalog;
     const DeviceIndex& devices;
-    const MemberList& members;
+    const ReplicaSet& members;
     const PeerTable& peers;
     Succession& succession;
     RestoreWait& wait;

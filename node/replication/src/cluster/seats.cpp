@@ -4,7 +4,6 @@
 #include <ranges>
 #include <utility>
 
-#include "replica/heirs.h"
 #include "replica/ownership.h"
 
 namespace rejoin::node {
@@ -52,8 +51,7 @@ void Seats::pass_to(const Peer& peer) {
   const Successors& successors = uses_.members.successors;
   const NodeKey self = node_key(options().name);
   std::set<NodeKey> members;
-  for (const std::string& name : heirs::candidates(*this, uses_.members))
-    members.insert(node_key(name));
+  for (const std::string& name : uses_.all_members.names()) members.insert(node_key(name));
   const bool has_all_own =
       std::ranges::count(held_, self, &Seat::node) ==
       std::ranges::count(std::views::values(successors.seats), self, &Seat::node);

@@ -15,6 +15,7 @@ namespace rejoin::node {
 class Seats : Part {
  public:
   struct Uses {
+    const ReplicaSet& all_members;
     Catalog& catalog;
     const DormantIndex& dormant;
     Driver& driver;

@@ -66,6 +66,7 @@ void Reporter::find_problems(const Replica& replica, const Peer* hub, DeviceRepo
       report.problems.push_back({ProblemKind::unreplicated, replica.name});
     return;
   }
+  if (replica.copy.shortage) report.problems.push_back({ProblemKind::disk_space, replica.name});
   if (context().room.is_short(replica.name))
     report.problems.push_back({ProblemKind::memory, replica.name});
   if (uses_.held.has_any(replica.name))

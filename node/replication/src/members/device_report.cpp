@@ -24,6 +24,8 @@ std::string DeviceReport::Problem::describe() const {
     case Kind::held:
       return "it holds values of '" + space +
              "' that the hubs do not have; run `rejoin held list` on the device";
+    case Kind::disk_space:
+      return "it has too little free disk space to receive '" + space + "'";
   }
   return "it reports a problem that this release does not know";
 }

@@ -22,6 +22,7 @@ struct DeviceReport {
       unreplicated,  // it has data in `space`, which the hub does not replicate for it
       attachments,   // it lacks content of `space` that it must fetch
       held,          // it holds values of the read-only `space` that a repair has replaced
+      disk_space,    // its copy of `space` waits for free disk space
     };
     Kind kind = Kind::storage;
     std::string space = {};

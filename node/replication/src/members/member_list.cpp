@@ -31,23 +31,6 @@ MemberList::MemberList(Context& context)
       review_at(has_overlay() ? Micros{0} : never),
       is_fixed_(!has_overlay() && !options().members.empty()) {}
 
-const std::vector<std::string>& MemberList::awaited() const {
-  const std::size_t known = options().members.size();
-  return is_fixed_ || known > (has_overlay() ? 0 : 1) ? options().members : options().peers;
-}
-
-const std::vector<std::string>& MemberList::witnesses() const {
-  return is_fixed_ || (has_overlay() && options().members.size() > 1) ? options().members
-                                                                      : options().peers;
-}
-
-bool MemberList::is_alone() const {
-  if (has_overlay()) {
-    return !options().devices.empty() && options().peers.empty() && entries.size() == 1;
-  }
-  return std::ranges::all_of(awaited(), [&](const auto& name) { return name == options().name; });
-}
-
 bool MemberList::is_member(const std::string& name) const {
   return entries.contains(options().name) && entries.contains(name);
 }

@@ -36,14 +36,7 @@ class MemberList : Part {
   bool has_overlay() const { return options().overlay.has_value(); }
   // Whether CoreOptions::members fixes the members.
   bool is_fixed() const { return is_fixed_; }
-  // A node that is not among the fixed members adopts their stable clock, as a device does.
   bool is_outsider(const std::string& name) const { return is_fixed_ && !roster.place_of(name); }
-  // The nodes that garbage collection waits for: the members or, until one is known, the peers.
-  const std::vector<std::string>& awaited() const;
-  // The nodes that are asked after a restart whether they hold more of this node's writes.
-  const std::vector<std::string>& witnesses() const;
-  // Whether no other node will ever report.
-  bool is_alone() const;
   // Whether every node is linked with all others, or with those that its options name.
   bool has_full_mesh() const { return !has_overlay() || entries.size() <= mesh_members_max; }
   // Whether both this node and `name` have an entry.

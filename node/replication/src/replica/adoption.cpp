@@ -9,6 +9,7 @@
 #include "replica/copies.h"
 #include "replica/currency.h"
 #include "replica/merge.h"
+#include "replica/patching.h"
 #include "replica/reports.h"
 #include "replica/staged.h"
 #include "replica/staleness.h"
@@ -21,9 +22,9 @@ namespace {
 using Phase = Replica::Merge::Phase;
 
 // Replaces the document by `copy` with the document's own writes.
-Status replace_by(Step& step, Document copy, const std::string& name) {
+Status replace_by(Step& step, Document copy) {
   REJOIN_TRY(join_difference(step.document, copy));
-  staged::install(step, std::move(copy), name);
+  staged::install(step, std::move(copy));
   ++step.counters().copies_adopted;
   return {};
 }
@@ -58,29 +59,15 @@ bool can_adopt(const Step& step, const Peer& peer, const CopyMerge& copy, bool i
 
 Status adopt(Step& step, const Peer& peer, const std::string& header, const Delta& state,
              bool is_rebase) {
-  const std::string name = staging_name(step.replica.name);
   const Clock before = step.document.clock_with_retired();
-  REJOIN_TRY_ASSIGN(Document copy, staged::open(step, name, header));
-  REJOIN_TRY(replace_by(step, std::move(copy), name));
-  step.append_now(
-      DropRecord{copies::duplicate_name(step.replica.name)});  // a crash may have left it
+  REJOIN_TRY_ASSIGN(Document copy, staged::open(step, header));
+  REJOIN_TRY(replace_by(step, std::move(copy)));
   merge::note_joined(step, peer, state, 0, before);
   is_rebase ? currency::on_rebased(step, peer) : reports::ask_again(step, peer);
   return {};
 }
 
 // ---- Merging ----
-
-Status duplicate(Step& step, Replica::Merge& merge) {
-  const std::string name = copies::duplicate_name(step.replica.name);
-  REJOIN_TRY_ASSIGN(CopyPage page,
-                    copy_page(step.document, merge.position, staged::bytes_per_step(step)));
-  merge.position = std::move(page.position);
-  merge.header = std::move(page.header);
-  if (!merge.header.empty()) merge.phase = Phase::opening;
-  copies::stage(step, name, std::move(page.cells), page.restarts);
-  return {};
-}
 
 Status end_merge(Step& step, const Peer& peer, Replica::Merge& merge) {
   CopyMerge& join = *merge.join;
@@ -89,12 +76,10 @@ Status end_merge(Step& step, const Peer& peer, Replica::Merge& merge) {
       (!staleness::wants_rebase(step, peer) || !merge::may_rebase(step, peer, *rebase))) {
     return make_error(ErrorCode::busy, "the copy is outdated");
   }
-  const std::string& space = step.replica.name;
   const Clock before = step.document.clock_with_retired();
   const Clock unsent = step.document.clock().beyond(join.state().clock);
-  REJOIN_TRY(replace_by(step, std::move(join.result()), copies::duplicate_name(space)));
+  REJOIN_TRY(replace_by(step, std::move(join.result())));
   const std::unique_ptr<Replica::Merge> ended = std::move(step.replica.copy.merge);
-  step.append_now(DropRecord{staging_name(space)});
   merge::note_joined(step, peer, join.state(), 0, before);
   if (rebase != nullptr) {
     merge::end_rebase(step, peer, *rebase, unsent);
@@ -105,11 +90,10 @@ Status end_merge(Step& step, const Peer& peer, Replica::Merge& merge) {
 }
 
 Status advance(Step& step, Replica::Merge& merge) {
-  if (merge.phase == Phase::duplicating) return duplicate(step, merge);
-  if (merge.phase != Phase::opening)
-    return merge.join->advance(step.document, staged::bytes_per_step(step));
-  const std::string name = copies::duplicate_name(step.replica.name);
-  REJOIN_TRY_ASSIGN(Document opened, staged::open(step, name, merge.header));
+  if (merge.phase != Phase::opening) return merge.join->advance(step.document, step.part_bytes());
+  const Replica::Patch* const patch = patching::open(step);
+  if (patch == nullptr) return {};
+  REJOIN_TRY_ASSIGN(Document opened, staged::open(step, patch->header));
   REJOIN_TRY(merge.join->begin(step.document, std::move(opened), merge.is_rebase,
                                merge::removed_min(step)));
   merge.phase = Phase::joining;
@@ -133,8 +117,7 @@ Status continue_merge(Step& step, const Peer& peer, Replica::IncomingCopy& incom
   }
   if (advanced && merge.phase == Phase::confirmed) return end_merge(step, peer, merge);
   // Even without cells, so that the next tick follows the batch.
-  copies::stage(step, copies::duplicate_name(step.replica.name),
-                merge.phase >= Phase::joining ? join.checkpoint() : StoredCells(), false);
+  patching::write(step, merge.phase >= Phase::joining ? join.checkpoint() : StoredCells());
   return {};
 }
 
@@ -190,12 +173,19 @@ Status begin(Step& step, const Peer& peer, Replica::IncomingCopy& incoming) {
   state.merge = std::make_unique<Replica::Merge>();
   state.merge->join = std::move(copy);
   state.merge->is_rebase = is_rebase;
-  step.checkpoint();  // the duplicate reproduces this one, or a later one
-  copies::stage(step, copies::duplicate_name(step.replica.name), {}, true);
+  step.checkpoint();  // the patch forks this one, or a later one
+  copies::stage(step, patch::name_for(step.replica.name), {}, true);
   return {};
 }
 
 }  // namespace
+
+void on_checkpoint(Step& step, const StoredCells& dirty, const StoredCells& index) {
+  const Status patched = patching::on_checkpoint(step, dirty, index);
+  if (patched) return;
+  step.load_failed(step.replica.name, patched.error());
+  copies::interrupt(step);
+}
 
 void tick(Step& step) {
   Replica::Copy& state = step.replica.copy;

@@ -26,12 +26,12 @@ constexpr std::size_t lone_ids_max = 8;
 
 // No member knows which devices have what. So all keep every removal for as long as hubs wait.
 bool has_devices(const Step& step) {
-  return !step.is_system() && (step.is_device() || step.node.members.device_patience > Micros{0});
+  return !step.is_system() && (step.is_device() || step.holders.device_patience() > Micros{0});
 }
 
 Micros grace_period(const Step& step) {
   return std::max(step.options().forget_after,
-                  has_devices(step) ? step.node.members.device_patience : Micros{0});
+                  has_devices(step) ? step.holders.device_patience() : Micros{0});
 }
 
 // ---- Replica ids ----
@@ -39,7 +39,7 @@ Micros grace_period(const Step& step) {
 // The ids under which this node and its peers write, as far as their reports say, and whether each
 // is a member's.
 std::map<ReplicaId, bool> reported_ids(const Step& step) {
-  const Roster& roster = step.node.members.roster;
+  const Roster& roster = step.holders.roster();
   std::map<ReplicaId, bool> ids{{step.document.self(), roster.self.has_value()}};
   for (const Peer& peer : step.node.peers.all()) {
     const bool is_member = roster.place_of(peer.name).has_value();
@@ -52,10 +52,9 @@ std::map<ReplicaId, bool> reported_ids(const Step& step) {
 
 // Members learn each other's ids from a round. An outsider has only their reports.
 bool knows_member_ids(const Step& step) {
-  const MemberList& members = step.node.members;
-  if (!members.is_outsider(step.options().name))
-    return members.is_alone() || step.replica.round.result.has_value();
-  return std::ranges::all_of(members.roster.names, [&](const std::string& member) {
+  if (!step.holders.is_outsider())
+    return step.holders.is_alone() || step.replica.round.result.has_value();
+  return std::ranges::all_of(step.holders.roster().names, [&](const std::string& member) {
     const Peer* peer = step.node.peers.find(member);
     const Progress* progress = peer ? step.replica.find(*peer) : nullptr;
     return progress && !progress->writer.is_nil();
@@ -66,11 +65,10 @@ bool knows_member_ids(const Step& step) {
 // clock still names depends on them.
 void retire_ids(Step& step) {
   const Document& document = step.document;
-  const MemberList& members = step.node.members;
   Replica::Garbage& garbage = step.replica.garbage;
   garbage.retire_at = never;
   garbage.retired_at = step.now();
-  const std::size_t member_count = step.options().members.size();
+  const std::size_t member_count = step.holders.roster().names.size();
   const bool follows_hub = step.is_device() && step.replica.kind != Replica::Kind::members;
   if (follows_hub || member_count == 0) return;
 
@@ -82,7 +80,7 @@ void retire_ids(Step& step) {
   // All ids may belong to members, and a round costs more than naming them.
   if (!knows_writers && unreported + reported.size() <= member_count) return;
 
-  const bool is_lone = members.is_alone() && members.device_patience == Micros{0} &&
+  const bool is_lone = step.holders.is_alone() && step.holders.device_patience() == Micros{0} &&
                        step.node.peers.all().empty() && document.clock().size() > lone_ids_max;
   Clock unused;
   bool others_wait = false;
@@ -126,14 +124,13 @@ void report_blocker(const Step& step, const std::string& member) {
 
 // Unset while a member that is present has neither reported nor taken part in a round.
 std::optional<Seen> seen_by_members(Step& step, bool awaits_stability) {
-  const MemberList& members = step.node.members;
   const std::optional<StableClock::Kept>& round = step.replica.round.result;
   const bool round_vouches = rounds::vouches_until(step) > step.now();
   // Along static links, the other members get a removal from the peers. One that connects here
   // without it is reconciled.
-  const bool asks_only_peers = !members.has_overlay() && !members.is_fixed();
+  const bool asks_only_peers = !step.holders.has_overlay() && !step.holders.is_fixed();
   Seen seen{step.replica.durable_clock(), step.replica.durable_clock()};
-  for (const std::string& member : members.awaited()) {
+  for (const std::string& member : step.holders.names()) {
     if (member == step.options().name) continue;
     const Peer* peer = step.node.peers.find(member);
     const Progress* progress = peer ? step.replica.find(*peer) : nullptr;
@@ -184,16 +181,15 @@ void ask_for_stable_clock(Step& step) {
 bool advance_stable_clock(Step& step) {
   Replica& replica = step.replica;
   Replica::Garbage& garbage = replica.garbage;
-  const MemberList& members = step.node.members;
   std::optional<StableClock::Kept> stored;
   if (std::exchange(replica.round.is_result_new, false)) stored = replica.round.result;
-  if (members.is_alone())
+  if (step.holders.is_alone())
     stored = {replica.durable_clock(), step.document.retired_hash(), step.now(), step.now()};
-  if (members.complete_from > step.now()) stored.reset();
+  if (step.holders.complete_from() > step.now()) stored.reset();
   const bool has_advanced = garbage.stable.advance(stored, grace_period(step));
   garbage.ripe_at =
       garbage.stable.look_again(step.now(), grace_period(step), step.options().exchange_interval);
-  for (const Micros change : {rounds::vouches_until(step), members.complete_from}) {
+  for (const Micros change : {rounds::vouches_until(step), step.holders.complete_from()}) {
     if (change > step.now()) garbage.ripe_at = std::min(garbage.ripe_at, change);
   }
   return has_advanced;
@@ -201,7 +197,7 @@ bool advance_stable_clock(Step& step) {
 
 Micros next_round_at(const Step& step) {
   const Replica& replica = step.replica;
-  if (!step.node.members.roster.self || !schedule::awaits_stability(step)) return never;
+  if (!step.holders.roster().self || !schedule::awaits_stability(step)) return never;
   // A clock that became stable while this node was alone says nothing about later members.
   if (!replica.round.result) return Micros{0};
   return replica.garbage.stable.next_proof_at(replica.durable_clock(), step.document.retired_hash(),
@@ -238,7 +234,7 @@ void prune(Step& step, const Seen& seen, bool is_ripe) {
   Document& document = step.document;
   const Clock& stable = step.replica.garbage.stable.clock();
   // The removals of elements wait until the elements themselves can go, unless a member is away.
-  const bool waits = seen.are_all_present && !step.options().members.empty();
+  const bool waits = seen.are_all_present && step.holders.is_known();
   const std::size_t pruned =
       document.prune(seen.by_all, seen.by_present, waits ? stable : seen.by_present);
   if (is_ripe)
@@ -271,7 +267,7 @@ void collect(Step& step) {
   }
   if (is_ripe && garbage.has_unused_ids) retire_ids(step);
 
-  if (step.node.members.has_overlay() || !step.options().members.empty()) {
+  if (step.holders.has_overlay() || step.holders.is_known()) {
     seen->by_all = garbage.stable.clock();
     seen->by_all.meet(seen->by_present);
   }
@@ -320,13 +316,12 @@ void adopt_stable(Step& step, const Clock& stable) {
 }
 
 bool adopts_stability(const Step& step) {
-  return (step.is_device() && !step.is_system()) ||
-         step.node.members.is_outsider(step.options().name);
+  return (step.is_device() && !step.is_system()) || step.holders.is_outsider();
 }
 
 bool is_held_up_by(const Step& step, const std::string& member) {
-  return step.node.members.roster.self ? rounds::has_long_waited_for(step, member)
-                                       : schedule::awaits_stability(step);
+  return step.holders.roster().self ? rounds::has_long_waited_for(step, member)
+                                    : schedule::awaits_stability(step);
 }
 
 Micros tick(Step& step) {

@@ -7,6 +7,7 @@
 #include "host/hosting.h"
 #include "host/paging.h"
 #include "rejoin/crdt/codec.h"
+#include "replica/patching.h"
 #include "replica/staleness.h"
 #include "replica/transfers.h"
 
@@ -20,8 +21,6 @@ using Kind = transport::Copy::Kind;
 constexpr std::size_t position_bytes_max = transport::message_bytes_max / 2;
 // Each request of a partial copy contains the receiver's clock.
 constexpr std::size_t first_position_bytes_max = 64U << 10;
-// An index cell of the staged space: IncomingCopy::bytes.
-constexpr std::string_view staged_bytes_key("\0cb", 3);
 
 void send(Step& step, const Peer& peer, Kind kind, const std::string& position = {}) {
   step.send(peer, transport::Copy{step.replica.name, kind, position});
@@ -128,27 +127,59 @@ std::string first_position(const Step& step, const Peer& peer) {
 }
 
 void drop_merge(Step& step) {
-  Replica::Copy& state = step.replica.copy;
-  if (!std::exchange(state.merge, nullptr)) return;
-  step.append_now(DropRecord{duplicate_name(step.replica.name)});
-  step.effects.joins_batch = true;
-  state.staged_at = step.node.log.next();
+  if (!std::exchange(step.replica.copy.merge, nullptr)) return;
+  patching::drop(step);
   step.wake_by(step.now());  // garbage collection has waited
 }
 
 // Returns false if an untrusted peer has staged more than its space may hold.
 bool admits_page(Step& step, const Peer& peer, Replica::IncomingCopy& incoming, CopyPage& page) {
-  if (peer.policy.trusted) return true;
   if (page.restarts) incoming.bytes = 0;
   for (const auto& [key, bytes] : page.cells) incoming.bytes += key.size() + bytes.size();
   Document::StoredCell& staged = page.cells.emplace_back();
   staged.key = staged_bytes_key;
   Writer(staged.bytes).varint(incoming.bytes);
-  if (incoming.bytes + page.header.size() <= peer.policy.permissions.space_bytes_max) return true;
+  if (peer.policy.trusted ||
+      incoming.bytes + page.header.size() <= peer.policy.permissions.space_bytes_max)
+    return true;
   step.tell_link(peer, LinkEffect::Kind::denial, {},
                  "a copy of '" + step.replica.name + "' beyond space_bytes_max");
   step.progress(peer).copy.refused_until = step.now() + step.options().transfer_timeout;
   return false;
+}
+
+// Updates the shortage, and ends it if there is enough space.
+bool has_disk_space(Step& step, const std::string& peer, std::uint64_t staged) {
+  std::optional<Replica::DiskShortage>& shortage = step.replica.copy.shortage;
+  const std::uint64_t wanted = shortage ? shortage->wanted : step.part_bytes();
+  const std::int64_t spare = step.context().paged.store->spare_disk().bytes;
+  if (std::cmp_greater_equal(spare, wanted)) {
+    shortage.reset();
+  } else {
+    const auto missing = static_cast<std::uint64_t>(static_cast<std::int64_t>(wanted) - spare);
+    shortage = Replica::DiskShortage{peer, wanted, missing, staged};
+  }
+  return !shortage;
+}
+
+void note_share(Replica::IncomingCopy& incoming, const CopyPage& page, Micros now) {
+  const double share = static_cast<double>(std::min(page.passed, page.total)) /
+                       static_cast<double>(std::max<std::uint64_t>(page.total, 1));
+  if (!incoming.first_share || (page.restarts && !incoming.is_at_start)) {
+    incoming.first_share = share;
+    incoming.since = now;
+  }
+  incoming.share = share;
+}
+
+Replica::IncomingCopy new_copy(const Step& step, std::string peer, std::string position) {
+  return {.peer = std::move(peer),
+          .position = std::move(position),
+          .progress_at = step.now(),
+          .request_at = step.now(),
+          .is_at_start = true,
+          .first_share = 0,
+          .since = step.now()};
 }
 
 Micros request_next_page(Step& step) {
@@ -223,6 +254,7 @@ void on_message(Step& step, const Peer& peer, const transport::Copy& message, bo
 
 bool request(Step& step, const Peer& peer) {
   Replica::Copy& state = step.replica.copy;
+  if (state.is_folding()) return true;
   if (!peer.policy.takes_copies || !takes_copy_from(step, peer) || !is_paged(step.document) ||
       state.incoming ||
       step.now() < std::max(state.retry_at, step.progress(peer).copy.refused_until) ||
@@ -230,14 +262,14 @@ bool request(Step& step, const Peer& peer) {
     return state.incoming.has_value();
   }
   Replica::IncomingCopy incoming = staged_progress(step);
+  if (!has_disk_space(step, peer.name, incoming.bytes)) return true;
   if (incoming.peer == peer.name) {
     ++step.counters().copies_resumed;
   } else {
     // After a restart, the sender of the staged pages gets time to come back.
     const bool may_return = step.now() - step.context().started_at < step.options().peer_timeout;
     if (!incoming.peer.empty() && may_return) return false;
-    incoming = {peer.name, first_position(step, peer)};
-    incoming.is_at_start = true;
+    incoming = new_copy(step, peer.name, first_position(step, peer));
   }
   incoming.progress_at = incoming.request_at = step.now();
   state.incoming = std::move(incoming);
@@ -249,10 +281,7 @@ bool request(Step& step, const Peer& peer) {
 void request_complete(Step& step) {
   drop_merge(step);
   std::optional<Replica::IncomingCopy>& incoming = step.replica.copy.incoming;
-  if (!incoming) return;
-  incoming = Replica::IncomingCopy{std::string(incoming->peer)};
-  incoming->is_at_start = true;
-  incoming->progress_at = incoming->request_at = step.now();
+  if (incoming) incoming = new_copy(step, incoming->peer, {});
 }
 
 void request_confirmation(Step& step) {
@@ -308,6 +337,7 @@ void on_page(Step& step, const Peer& peer, std::string_view bytes) {
     return step.malformed(peer, "a copy does not begin with its first page");
   }
   if (!admits_page(step, peer, incoming, *page)) return discard(step);
+  note_share(incoming, *page, step.now());
   incoming.is_at_start = false;
   incoming.position = std::move(page->position);
   incoming.header = std::move(page->header);
@@ -322,8 +352,12 @@ void on_page(Step& step, const Peer& peer, std::string_view bytes) {
 }
 
 void on_agreement(Step& step, const Peer& peer) {
-  const Replica::Copy& state = step.replica.copy;
+  Replica::Copy& state = step.replica.copy;
   if (step.replica.repair) return;  // another peer may have the same wrong state
+  if (state.shortage && state.repair_from.empty()) {
+    const Peer* source = step.node.peers.find(state.shortage->peer);
+    if (source == &peer || source == nullptr || !source->alive) state.shortage.reset();
+  }
   if (!state.may_be_staged || !is_paged(step.document) || !state.repair_from.empty()) return;
   const std::string sender = state.incoming ? state.incoming->peer : staged_progress(step).peer;
   const PeerTable& peers = step.node.peers;
@@ -343,8 +377,29 @@ void discard(Step& step) {
   if (!is_paged(step.document) || !std::exchange(state.may_be_staged, false)) return;
   if (step.is_durable(state.staged_at) && staged_progress(step).peer.empty()) return;
   step.append_now(DropRecord{staging_name(step.replica.name)});
-  step.append_now(DropRecord{duplicate_name(step.replica.name)});  // a crash may have left it
+  patching::drop(step);
   state.staged_at = step.node.log.next();
+}
+
+// What a stopped copy gives back must not let it start again, so it then wants more than that.
+void check_disk(Step& step) {
+  Replica::Copy& state = step.replica.copy;
+  const Position durable = step.node.log.durable();
+  if (std::exchange(state.measured_at, durable) == durable) return;
+  std::optional<Replica::DiskShortage>& shortage = state.shortage;
+  if (const auto& incoming = state.incoming;
+      incoming && (state.merge || incoming->header.empty())) {
+    if (has_disk_space(step, incoming->peer, incoming->bytes)) return;
+    if (shortage && state.patch) shortage->wanted += state.patch->bytes;
+    interrupt(step);
+  }
+  if (!shortage) return;
+  if (shortage->staged > 0 && step.context().paged.store->spare_disk().is_overdrawn) {
+    shortage->wanted += std::exchange(shortage->staged, 0);
+    discard(step);
+  }
+  const Replica::DiskShortage last = *shortage;
+  has_disk_space(step, last.peer, last.staged);
 }
 
 Micros tick(Step& step) {

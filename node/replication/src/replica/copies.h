@@ -16,11 +16,7 @@ namespace rejoin::node::copies {
 inline constexpr char page_format = 65;
 // An index cell of the staged space: the sender's name, and the position of the next page.
 inline constexpr std::string_view progress_key("\0c", 2);
-
-// Where the replica's own cells are staged for a merge.
-inline std::string duplicate_name(const std::string& space) {
-  return staging_name(staging_name(space));
-}
+inline constexpr std::string_view staged_bytes_key("\0cb", 3);  // IncomingCopy::bytes
 
 // ---- Sending ----
 // A larger backlog is sent as a copy.
@@ -31,7 +27,8 @@ bool offer_if_needed(Step& step, const Peer& peer, const Clock& reported, bool n
 void on_message(Step& step, const Peer& peer, const transport::Copy& message, bool has_slot);
 
 // ---- Receiving ----
-// Starts or resumes a copy from this peer, unless one is under way. Returns whether one is now.
+// Starts or resumes a copy from this peer, unless one is under way. Returns whether one is now,
+// or must wait for the disk.
 bool request(Step& step, const Peer& peer);
 // For the copy that is under way: starts again with all cells, or asks for any one more page.
 void request_complete(Step& step);
@@ -50,6 +47,10 @@ void on_agreement(Step& step, const Peer& peer);
 void interrupt(Step& step);
 // The same, and deletes the pages of any.
 void discard(Step& step);
+
+// Stops the copy if it would take the disk space that local writes need. It continues at a later
+// request(). Its pages are kept until those writes need their space too.
+void check_disk(Step& step);
 
 Micros tick(Step& step);  // returns when it is due again
 

@@ -28,7 +28,7 @@ Outcome apply(Step& step, const EventPtr& event, const Peer& from) {
   writes.advance(event->id());
   if (document.includes(writes)) {
     ++step.counters().events_duplicate;
-    const bool is_on_tree = !step.node.members.has_full_mesh() || step.is_leaf();
+    const bool is_on_tree = !step.holders.has_full_mesh() || step.is_leaf();
     if (is_on_tree && progress.applied().get(writer) < event->first()) {
       progress.relay.to_prune.insert(writer);  // it came by another branch first
     }

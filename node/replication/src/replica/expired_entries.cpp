@@ -20,7 +20,6 @@ constexpr int passes_per_patience = 16;
 constexpr Micros pause_between_batches = std::chrono::milliseconds(20);
 
 ExpiryMembers voters(const Step& step) {
-  const MemberList& members = step.node.members;
   const std::string& space = step.replica.name;
   ExpiryMembers voters{step.options().name, {}};
   if (step.is_device()) {  // it leaves the removal to the hubs
@@ -31,15 +30,13 @@ ExpiryMembers voters(const Step& step) {
   }
   voters.dependents = step.node.devices.writers_of(space);
   voters.patience = std::chrono::ceil<std::chrono::milliseconds>(step.options().member_away_after);
-  for (const std::string& name : members.awaited()) {
+  for (const std::string& name : step.holders.names()) {
     if (name == voters.self) continue;
     voters.others.push_back(name);
     const Peer* peer = step.node.peers.find(name);
     if (peer && peer->alive && step.replica.is_absent_at(*peer)) voters.lacking.push_back(name);
   }
-  const bool seeks_others =
-      voters.others.empty() && members.has_overlay() && !step.options().peers.empty();
-  voters.are_complete = members.complete_from <= step.now() && !seeks_others;
+  voters.are_complete = step.holders.is_complete();
   return voters;
 }
 
@@ -63,7 +60,7 @@ void vote_and_remove(Step& step) {
   state.collect_from = step.now() + (committed && outcome.has_more ? pause_between_batches : pause);
   // A fleet has thousands of spaces that may wait for days.
   const Micros patience =
-      step.is_device() ? step.own_grant().patience : step.node.members.device_patience;
+      step.is_device() ? step.own_grant().patience : step.holders.device_patience();
   if (committed && !committed->event && !state.is_sweeping)
     state.rest_until = step.now() + std::min(patience / passes_per_patience, rest_max);
 }

@@ -39,31 +39,28 @@ bool may_have_space(const Step& step, const std::string& member) {
   const Peer* peer = step.node.peers.find(member);
   if (peer != nullptr && peer->alive) return !lacks_space(step, *peer);
   const auto is_lacking = [&](const Peer& other) { return lacks_space(step, other); };
-  return step.node.members.has_full_mesh() ||
-         std::ranges::none_of(step.node.peers.all(), is_lacking) ||
-         step.node.members.entry_of(member).may_have(step.replica.name);
+  return step.holders.has_full_mesh() || std::ranges::none_of(step.node.peers.all(), is_lacking) ||
+         step.holders.entry_of(member).may_have(step.replica.name);
 }
 
 // Rendezvous hashing. Leaves come last, because they are often away.
 NodeKey first_owner(const Step& step, const std::vector<std::string>& names) {
-  const MemberList& members = step.node.members;
   std::vector<std::pair<std::pair<bool, std::uint64_t>, NodeKey>> ranking;
   ranking.reserve(names.size());
   for (const std::string& name : names) {
     const std::uint64_t rank = hash_bytes(name + '\n' + step.replica.name).low;
     if (may_have_space(step, name))
-      ranking.push_back({{members.entry_of(name).leaf, rank}, node_key(name)});
+      ranking.push_back({{step.holders.entry_of(name).leaf, rank}, node_key(name)});
   }
   std::ranges::sort(ranking);
   for (const auto& [rank, node] : ranking) {
-    const NodeKey holder = members.successors.holder(node, 0);
+    const NodeKey holder = step.holders.successors().holder(node, 0);
     if (may_have_space(step, first_name(names, has_key(holder)))) return holder;
   }
   return ranking.empty() ? 0 : ranking.front().second;
 }
 
 Contact find_contact(const Step& step, const NameTest& is_meant) {
-  const MemberList& members = step.node.members;
   const Peer* link = nullptr;
   bool has_peers = false;
   for (const Peer& peer : step.audience()) {
@@ -71,9 +68,9 @@ Contact find_contact(const Step& step, const NameTest& is_meant) {
     if (peer.policy.primary && is_meant(peer.name)) link = &peer;
   }
   if (link != nullptr && link->alive) return {link->name, link};
-  Contact found{first_name(candidates(step, members), is_meant), nullptr, !has_peers};
-  if (!found.name.empty() && members.has_overlay()) {
-    found.is_unreachable |= members.life_of(found.name) != Life::alive;
+  Contact found{first_name(step.holders.names(), is_meant), nullptr, !has_peers};
+  if (!found.name.empty() && step.holders.has_overlay()) {
+    found.is_unreachable |= step.holders.life_of(found.name) != Life::alive;
   } else if (link != nullptr) {
     found = {link->name, nullptr, !step.is_device() || !link->policy.trusted || !has_peers};
   } else if (const auto* device = find_device(step, is_meant)) {
@@ -87,18 +84,6 @@ Contact find_contact(const Step& step, const NameTest& is_meant) {
 }
 
 }  // namespace
-
-std::vector<std::string> candidates(const Part& node, const MemberList& members) {
-  const CoreOptions& options = node.options();
-  if (node.is_device()) return {options.name};
-  if (members.is_fixed() || options.members.size() > 1) return options.members;
-  std::vector<std::string> names = options.peers;
-  std::erase_if(names, [&](const std::string& name) {
-    return name == options.name || members.removed.contains(name);
-  });
-  names.push_back(options.name);
-  return names;
-}
 
 std::string sole_writer(const Step& step) {
   const std::string& space = step.replica.name;
@@ -120,9 +105,8 @@ bool is_gone(const Step& step, const Applicant& applicant) {
     const auto* device = find_device(step, has_key(applicant.node));
     return device != nullptr && device->second.is_revoked;
   }
-  const MemberList& members = step.node.members;
-  if (!first_name(candidates(step, members), has_key(applicant.node)).empty()) return false;
-  return members.left_at.contains(applicant.node) ||
+  if (!first_name(step.holders.names(), has_key(applicant.node)).empty()) return false;
+  return step.holders.has_just_left(applicant.node) ||
          (contact(step, applicant.node).peer == nullptr &&
           applicant.arrived_at <= step.now() - step.options().peer_timeout);
 }
@@ -130,10 +114,10 @@ bool is_gone(const Step& step, const Applicant& applicant) {
 NodeKey acting_node(const Step& step) {
   const Applicant& owner = step.replica.ownership.record.owner;
   if (step.is_device()) return owner.is_device ? owner.node : 0;
-  const std::vector<std::string> names = candidates(step, step.node.members);
+  const std::vector<std::string> names = step.holders.names();
   if (owner.node == 0) return first_owner(step, names);
   Applicant heir = owner;
-  if (!owner.is_device) heir.node = step.node.members.successors.holder(owner.node, owner.term);
+  if (!owner.is_device) heir.node = step.holders.successors().holder(owner.node, owner.term);
   const Peer* peer = contact(step, heir.node).peer;
   const bool is_vacant = is_gone(step, heir) || (peer != nullptr && lacks_space(step, *peer));
   return is_vacant ? first_owner(step, names) : heir.node;

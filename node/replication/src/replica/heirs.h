@@ -10,8 +10,6 @@
 
 namespace rejoin::node::heirs {
 
-// This node and the members or, until one is known, the peers. On a device, only itself.
-std::vector<std::string> candidates(const Part& node, const MemberList& members);
 // The device whose own space this is; empty if it is none's.
 std::string sole_writer(const Step& step);
 // The node that owns the space, or may claim it. 0 on a device: some member.

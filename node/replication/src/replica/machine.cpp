@@ -17,6 +17,7 @@
 #include "replica/merge.h"
 #include "replica/merge_notes.h"
 #include "replica/ownership.h"
+#include "replica/patching.h"
 #include "replica/peer_reports.h"
 #include "replica/push.h"
 #include "replica/reconciliation.h"
@@ -57,6 +58,10 @@ void on_load(Step& step, StoredSpace& stored) {
   for (EventPtr& event : stored.recent)
     replica.recent.add(std::move(event), 0, RecentEvents::from_here, step.now());
   replica.recent.keep_only(step.document.clock());
+  if (auto patched = std::dynamic_pointer_cast<PatchedCells>(stored.cells)) {
+    replica.copy.patch = Replica::Patch{.cells = std::move(patched), .is_committed = true};
+    step.wake_by(step.now());
+  }
   if (replica.kind == Replica::Kind::local) return;  // no other node ever sees its dots
   for (const Peer& peer : step.node.peers.all()) {
     if (peer.incarnation != 0) on_new_process(replica, peer);
@@ -145,7 +150,10 @@ void on_members_changed(Step& step, const std::vector<std::string>& before) {
 void tick(Step& step) {
   Replica& replica = step.replica;
   Micros next = reports::expire_waiting_events(step);
-  if (replica.repair) {
+  if (replica.copy.incoming || replica.copy.shortage) copies::check_disk(step);
+  if (replica.copy.is_folding()) {
+    next = std::min(next, patching::fold(step));
+  } else if (replica.repair) {
     next = std::min(next, repair::tick(step));
   } else if (replica.copy.incoming) {
     adoption::tick(step);
@@ -173,9 +181,9 @@ void finish(Step& step) {
   Effects& effects = step.effects;
   if (!effects.has_new_clock) return;
   // A new write may depend on an id that only waited for that.
-  if (step.document.clock().size() > step.options().members.size()) schedule::retirement(step);
+  if (step.document.clock().size() > step.holders.roster().names.size()) schedule::retirement(step);
   const bool may_get_no_report = step.node.peers.connected_since == never ||
-                                 replica.round.was_absent || step.node.members.is_alone();
+                                 replica.round.was_absent || step.holders.is_alone();
   if (may_get_no_report) schedule::collection(step);
   if (!effects.has_new_state) return;
 

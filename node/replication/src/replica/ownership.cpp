@@ -17,7 +17,7 @@ Applicant this_process(const Step& step) {
   const NodeKey node = node_key(step.options().name);
   return {.node = node,
           .process = step.node.peers.incarnation(),
-          .term = step.node.members.successors.term_of(node),
+          .term = step.holders.successors().term_of(node),
           .is_device = step.is_device()};
 }
 
@@ -77,8 +77,8 @@ class Review {
         is_wanted_(!state_.demand.expired()) {}
 
   void run() {
-    if (step_.node.members.is_handing_over) return refuse("this node is stopping");
-    if (step_.node.members.is_leaving) return refuse("this node has left the cluster");
+    if (step_.holders.is_handing_over()) return refuse("this node is stopping");
+    if (step_.holders.is_leaving()) return refuse("this node has left the cluster");
     if (step_.is_read_only()) return refuse("the space is read-only on this device");
     if (const std::string device = heirs::sole_writer(step_); !device.empty()) {
       return device == step_.options().name ? hold() : leave_to(device);
@@ -98,14 +98,14 @@ class Review {
 
   bool is_owner() const {
     if (!record_.exists())
-      return !step_.is_device() && heirs::candidates(step_, step_.node.members) ==
-                                       std::vector<std::string>{step_.options().name};
+      return !step_.is_device() &&
+             step_.holders.names() == std::vector<std::string>{step_.options().name};
     return record_.owner.is_process_of(self_) && first_rival() == nullptr &&
            own_claim(step_) == nullptr;
   }
 
   void hold() {
-    state_.held_in = version(step_, step_.node);
+    state_.held_in = version(step_, step_.node, step_.holders);
     state_.waits_since = never;
   }
 
@@ -155,7 +155,7 @@ class Review {
   // ---- Taking over ----
 
   bool is_handed_over(const Applicant& request) const {
-    return request.term < step_.node.members.successors.term_of(request.node);
+    return request.term < step_.holders.successors().term_of(request.node);
   }
 
   const Applicant* first_rival() const {
@@ -191,14 +191,14 @@ class Review {
   }
 
   bool are_peers_confirmed(const Applicant& claim) {
-    const std::vector<std::string> members = heirs::candidates(step_, step_.node.members);
+    const std::vector<std::string> members = step_.holders.names();
     const bool is_due = state_.confirm_at <= step_.now();
     const Peer* awaited = nullptr;
     for (const Peer& peer : step_.node.peers.all()) {
       const bool shares = peer.policy.may_read(step_.replica.name);
       const bool is_witness = (shares || std::ranges::count(members, peer.name) > 0) &&
-                              !step_.node.members.successors.has_stopped(peer.incarnation) &&
-                              !step_.node.members.left_at.contains(node_key(peer.name));
+                              !step_.holders.successors().has_stopped(peer.incarnation) &&
+                              !step_.holders.has_just_left(node_key(peer.name));
       if (!peer.alive || !peer.policy.primary || !is_witness || has_confirmed(peer, claim.dot))
         continue;
       awaited = &peer;
@@ -218,21 +218,21 @@ class Review {
   // The members that are not connected. An earlier process of this node may have passed an
   // ephemeral space to any of them, and has left no record of it.
   bool are_others_excused() {
-    const MemberList& members = step_.node.members;
     const bool has_no_record =
         !step_.replica.durable && (record_.owner.node == 0 || record_.owner.node == self_.node);
     const Micros connected_at = heirs::connecting_until(step_);
-    for (const std::string& member : heirs::candidates(step_, members)) {
+    for (const std::string& member : step_.holders.names()) {
       const Peer* peer = step_.node.peers.find(member);
       if (member == step_.options().name || (peer != nullptr && peer->alive)) continue;
       const NodeKey key = node_key(member);
-      if (members.successors.holder(key, 0) != key) continue;  // it has stopped gracefully
+      if (step_.holders.successors().holder(key, 0) != key) continue;  // it has stopped gracefully
       if (step_.now() < connected_at) {
         review_by(step_, connected_at);
         wait_for(quoted_name(member));
         return false;
       }
-      const bool is_linked = members.has_overlay() ? members.has_full_mesh() : peer != nullptr;
+      const bool is_linked =
+          step_.holders.has_overlay() ? step_.holders.has_full_mesh() : peer != nullptr;
       if (has_no_record && is_linked) {
         refuse(quoted_name(member) + " is unreachable, and may own it");
         return false;

@@ -13,11 +13,8 @@
 namespace rejoin::node::ownership {
 
 // Changes with everything outside the space that ownership depends on.
-inline std::uint64_t version(const Part& node, const NodeView& view) {
-  return view.members.version + node.context().keys_version + view.devices.records.size();
-}
-inline bool is_held(const Part& node, const NodeView& view, const Replica& replica) {
-  return replica.ownership.held_in == version(node, view);
+inline std::uint64_t version(const Part& node, const NodeView& view, const ReplicaSet& holders) {
+  return holders.version() + node.context().keys_version + view.devices.records.size();
 }
 
 // Does what is due: asks for the space, claims it, or passes it on.

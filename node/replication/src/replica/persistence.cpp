@@ -88,7 +88,8 @@ void end_batch(Step& step, Clock written) {
   push::note_durable(step, has_others);
   step.note_clock();
 
-  if (step.replica.copy.incoming) step.wake_by(step.now());
+  if (const Replica::Copy& copy = step.replica.copy; copy.incoming || copy.patch || copy.shortage)
+    step.wake_by(step.now());
   if (is_paged(step.document)) schedule::collection(step);        // it may have stored garbage
   if (step.node.peers.all().empty()) schedule::retirement(step);  // no report will prompt it
 }

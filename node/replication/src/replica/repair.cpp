@@ -190,7 +190,7 @@ Status replace(Step& step, const Peer& peer, const Replica::Repair& repair, Docu
     REJOIN_TRY_ASSIGN(holding,
                       commits::write_to(step, successor, repair_author, repair_note, write));
   }
-  staged::install(step, std::move(successor), staging_name(step.replica.name));
+  staged::install(step, std::move(successor));
   if (reason == Reason::lost_by_hubs) forget_lost_writes(step);
   if (step.replica.durable) step.raise_retired_barrier();
   commits::record_written(step, holding);
@@ -250,11 +250,10 @@ Status take_copy(Step& step, const Peer& peer, Replica::Repair& repair,
     repair.comparison = std::make_shared<StoredComparison>(
         step.document, incoming.header, step.context().paged.store->cells_of(name));
   }
-  const Result<bool> is_compared =
-      repair.comparison->advance(step.document, staged::bytes_per_step(step));
+  const Result<bool> is_compared = repair.comparison->advance(step.document, step.part_bytes());
   REJOIN_TRY(staged::tolerate_failed_read(step, incoming, is_compared));
   if (!is_compared || !*is_compared) return {};
-  REJOIN_TRY_ASSIGN(Document successor, staged::open(step, name, incoming.header));
+  REJOIN_TRY_ASSIGN(Document successor, staged::open(step, incoming.header));
   return replace(step, peer, repair, std::move(successor), repair.comparison->suspects());
 }
 

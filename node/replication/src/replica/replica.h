@@ -32,6 +32,7 @@
 #include "replica/stable_clock.h"
 #include "replica/tally.h"
 #include "replica/waiting_events.h"
+#include "store/patch.h"
 
 namespace rejoin::node {
 
@@ -166,7 +167,7 @@ class Replica {
     Micros expire_waiting_at = never;
   } catch_up;
 
-  // ---- copies.h, adoption.h ----
+  // ---- copies.h, adoption.h, patching.h ----
   struct IncomingCopy {
     std::string peer;
     std::string position = {};      // of the next page
@@ -176,18 +177,34 @@ class Replica {
     Micros request_at{0};
     bool is_at_start = false;                     // no page has arrived
     bool was_updated = false;                     // after its last page, for a rebase
-    std::uint64_t bytes = 0;                      // that an untrusted peer has staged
+    std::uint64_t bytes = 0;                      // that are staged
     std::shared_ptr<CopyVerifier> verifier = {};  // while it reads the staged cells
     int failed_reads = 0;                         // of the verifier or the merge, in a row
+    double share = 0;                        // of the sender's cells that the pages have passed
+    std::optional<double> first_share = {};  // at `since`; unset until a resumed copy has a page
+    Micros since{0};
   };
   // While there is one, the replica takes no writes of others and collects no garbage.
   struct Merge {
-    enum class Phase : std::uint8_t { duplicating, opening, joining, confirming, confirmed };
-    Phase phase = Phase::duplicating;
+    enum class Phase : std::uint8_t { opening, joining, confirming, confirmed };
+    Phase phase = Phase::opening;
     std::unique_ptr<CopyMerge> join;
     bool is_rebase = false;
-    std::string position;  // of the duplicate's next page
-    std::string header;    // from its last page
+  };
+  struct Patch {
+    std::shared_ptr<PatchedCells> cells;
+    std::string header = {};  // of the checkpoint that it forks
+    bool is_committed = false;
+    std::uint64_t bytes = 0;
+    std::set<std::string, std::less<>> queued = {};  // the keys of the last part that was written
+    std::string position = {};                       // of the next part to fold in
+  };
+  // A copy has stopped, to leave the rest of the disk to local writes.
+  struct DiskShortage {
+    std::string peer;
+    std::uint64_t wanted = 0;   // spare bytes, before it continues
+    std::uint64_t missing = 0;  // at the last look
+    std::uint64_t staged = 0;   // of the pages that are kept meanwhile
   };
   struct Copy {
     std::optional<IncomingCopy> incoming;
@@ -196,6 +213,11 @@ class Replica {
     bool may_be_staged = true;
     Micros retry_at{0};  // after a failure
     std::string repair_from;
+    std::optional<Patch> patch;  // of `merge`, and afterwards until it is folded in
+    std::optional<DiskShortage> shortage;
+    Position measured_at = 0;  // the batch after which the free disk space was last measured
+
+    bool is_folding() const { return patch && patch->is_committed; }
   } copy;
 
   // ---- repair.h ----
@@ -232,6 +254,8 @@ class Replica {
     std::optional<StableClock::Kept> result;
     bool is_result_new = false;
     std::vector<std::array<std::uint8_t, 4>> writers;
+    std::uint64_t result_roster = 0;   // the hash of its members
+    std::vector<std::string> excused;  // those that lacked the space, sorted
   } round;
 
   // ---- collection.h ----

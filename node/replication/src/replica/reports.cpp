@@ -145,7 +145,8 @@ void note_gap(Step& step, const Peer& peer, bool is_certain) {
 // still contain such ids therefore requests a report.
 void on_peer_up(Step& step, const Peer& peer) {
   const CoreOptions& options = step.options();
-  const std::size_t writers = std::max(options.members.size(), options.peers.size() + 1);
+  const std::size_t writers =
+      std::max(step.holders.roster().names.size(), options.peers.size() + 1);
   Progress::Reports& state = step.progress(peer).reports;
   if (!std::exchange(state.was_greeted, true) && step.document.clock().size() > writers) {
     state.announce_at = step.now();

@@ -20,7 +20,7 @@ constexpr int pace_parts = 16;  // of the time that a phase has taken so far
 // A round has stalled if its tally does not change for this many peer timeouts.
 constexpr int stall_timeouts = 6;
 
-const Roster& roster(const Step& step) { return step.node.members.roster; }
+const Roster& roster(const Step& step) { return step.holders.roster(); }
 
 auto prefix_of(const ReplicaId& id) {
   decltype(Tally::Entry::writer) prefix;
@@ -76,6 +76,11 @@ void note_change(Step& step) {
   round.writers.clear();
   for (const Tally::Entry& entry : round.tally.entries()) round.writers.push_back(entry.writer);
   std::ranges::sort(round.writers);
+  round.result_roster = roster(step).hash;
+  round.excused.clear();
+  for (std::size_t place = 0; place < roster(step).names.size(); ++place) {
+    if (round.tally.is_excused(place)) round.excused.push_back(roster(step).names[place]);
+  }
   schedule::retirement(step);
 }
 
@@ -95,6 +100,10 @@ void enter(Step& step, std::uint64_t number) {
 }
 
 // A peer also says that it lacks a space while it does not know that this node is a member.
+Micros absence_certain_at(const Step& step, const Peer& peer, Micros absent_since) {
+  return std::max(absent_since, peer.alive_since) + pause(step, 2 * step.options().peer_timeout);
+}
+
 // Returns when to check again.
 Micros excuse(Step& step, const Peer& peer) {
   Tally& tally = step.replica.round.tally;
@@ -102,9 +111,8 @@ Micros excuse(Step& step, const Peer& peer) {
   const std::optional<std::size_t> place = roster(step).place_of(peer.name);
   if (!place || tally.entries()[*place].round == transport::census_rounds) return never;
   Micros& since = step.progress(peer).round.absent_since;
-  if (step.node.members.has_overlay() && !peer.sync.has_member_list) since = step.now();
-  const Micros certain_at =
-      std::max(since, peer.alive_since) + pause(step, 2 * step.options().peer_timeout);
+  if (step.holders.has_overlay() && !peer.sync.has_member_list) since = step.now();
+  const Micros certain_at = absence_certain_at(step, peer, since);
   if (certain_at > step.now()) return certain_at;
   tally.excuse(*place);
   note_change(step);
@@ -134,7 +142,7 @@ bool shut_out_others(Step& step) {
 // counts as alive, and nothing removes it. Returns when to check again.
 Micros check_stall(Step& step) {
   Replica::Round& round = step.replica.round;
-  if (!step.node.members.has_overlay() || round.tally.is_over()) return never;
+  if (!step.holders.has_overlay() || round.tally.is_over()) return never;
   if (round.stalls_at > step.now()) return round.stalls_at;
   restart_stall_timer(step);
   const auto never_answers = [&](const Peer& peer) {
@@ -303,6 +311,26 @@ void tick(Step& step) {
     if (round.number > 0 && takes_part(step, peer)) next = std::min(next, send_tally(step, peer));
   }
   round.due = std::min(next, check_stall(step));
+}
+
+bool is_known_to_lack(Step& step, const std::string& node, const Dot& write) {
+  if (node == step.options().name) return false;
+  const Peer* peer = step.node.peers.find(node);
+  if (peer != nullptr && step.replica.is_absent_at(*peer)) {
+    const Micros since = step.progress(*peer).round.absent_since;
+    return !step.holders.has_overlay() || !peer->policy.is_within_cluster() ||
+           (peer->sync.has_member_list && absence_certain_at(step, *peer, since) <= step.now());
+  }
+  if ((peer != nullptr && peer->alive) || !roster(step).self) return false;
+  Replica::Round& round = step.replica.round;
+  const bool is_covered =
+      round.result && (round.result->clock.get(write.replica) >= write.sequence ||
+                       step.document.retired().includes(write));
+  if (is_covered && std::ranges::binary_search(round.excused, node)) return true;
+  if (is_covered && round.result_roster == roster(step).hash) return false;
+  if (peer == nullptr && round.tally.is_over() && round.number < transport::census_number_max)
+    enter(step, round.number + 1);
+  return false;
 }
 
 bool is_in_use(const Step& step, const ReplicaId& id) {

@@ -29,6 +29,9 @@ void on_contact(Step& step, const Peer& peer);  // the round may have waited for
 void on_members_changed(Step& step, const std::vector<std::string>& before);
 void tick(Step& step);
 
+// Whether the node has said that it lacks the space: to this one, or in a round that began after
+// `write`. For a node that is no peer, it starts such a round.
+bool is_known_to_lack(Step& step, const std::string& node, const Dot& write);
 // Whether the last complete round found a member writing under this id, and no report has since
 // shown that member with another.
 bool is_in_use(const Step& step, const ReplicaId& id);

@@ -12,10 +12,10 @@ Micros next_turn(const Step& step, Micros last) {
 
 // Whether other nodes adopt this one's stable clock.
 bool has_adopters(const Step& step) {
-  if (step.is_device() || step.node.members.is_outsider(step.options().name)) return false;
+  if (step.is_device() || step.holders.is_outsider()) return false;
   const auto adopts = [](const Peer& peer) { return peer.policy.adopts_stability; };
   return !step.replica.devices.empty() ||
-         (step.node.members.is_fixed() && std::ranges::any_of(step.node.peers.all(), adopts));
+         (step.holders.is_fixed() && std::ranges::any_of(step.node.peers.all(), adopts));
 }
 }  // namespace
 
@@ -23,7 +23,7 @@ bool awaits_stability(const Step& step) {
   const Replica::Garbage& garbage = step.replica.garbage;
   const Clock& stable = garbage.stable.clock();
   // Adopters may have garbage that this node has already collected, or never had.
-  return !step.options().members.empty() &&
+  return step.holders.is_known() &&
          (step.document.remembers_removals() ||
           (step.document.remembers_elements() && !garbage.is_unloading) || garbage.has_unused_ids ||
           !stable.includes(garbage.mark) ||
@@ -41,7 +41,7 @@ void collection(Step& step) {
 void retirement(Step& step) {
   Replica::Garbage& garbage = step.replica.garbage;
   if (garbage.retire_at != never || step.document.clock().empty()) return;
-  if (step.options().members.empty()) return;
+  if (!step.holders.is_known()) return;
   garbage.retire_at = next_turn(step, garbage.retired_at);
   step.wake_by(garbage.retire_at);
 }

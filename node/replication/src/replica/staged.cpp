@@ -1,19 +1,14 @@
 #include "replica/staged.h"
 
-#include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "replica/copies.h"
+#include "replica/patching.h"
 #include "replica/retired_ids.h"
 
 namespace rejoin::node::staged {
-
-// A leaf is stale again if its rebase takes too long, so each step must do some work.
-std::size_t bytes_per_step(const Step& step) {
-  constexpr std::size_t bytes_min = 1024;
-  return std::max(step.options().part_bytes, bytes_min);
-}
 
 Status tolerate_failed_read(Step& step, Replica::IncomingCopy& incoming, const Status& outcome) {
   constexpr int failed_reads_max = 8;
@@ -29,29 +24,38 @@ Result<bool> verify(Step& step, Replica::IncomingCopy& incoming) {
     incoming.verifier = std::make_shared<CopyVerifier>(
         incoming.header, step.context().paged.store->cells_of(staging_name(step.replica.name)));
   }
-  const Result<bool> is_verified = incoming.verifier->advance(bytes_per_step(step));
+  const Result<bool> is_verified = incoming.verifier->advance(step.part_bytes());
   REJOIN_TRY(tolerate_failed_read(step, incoming, is_verified));
   if (!is_verified || !*is_verified) return false;
   incoming.verifier.reset();
   return true;
 }
 
-Result<Document> open(const Step& step, const std::string& name, const std::string& header) {
+Result<Document> open(const Step& step, const std::string& header) {
   const PagedStorage& paged = step.context().paged;
+  const std::optional<Replica::Patch>& patch = step.replica.copy.patch;
+  const std::shared_ptr<CellSource> cells =
+      patch ? patch->cells : paged.store->cells_of(staging_name(step.replica.name));
   Document copy(step.document.self());
-  REJOIN_TRY(open_paged(copy, header, {paged.store->cells_of(name), paged.cache}, &step.document));
+  REJOIN_TRY(open_paged(copy, header, {cells, paged.cache}, &step.document));
   return copy;
 }
 
-void install(Step& step, Document successor, const std::string& name) {
+void install(Step& step, Document successor) {
   Replica& replica = step.replica;
   const StateHash retired = step.document.retired_hash();
   replace_document(step.document, std::move(successor));
   if (step.document.retired_hash() != retired) retired_ids::note_retired(step, {});
-  if (is_paged(step.document)) {
-    step.append_now(MoveRecord{name, replica.name});
+  if (replica.copy.patch) {
+    patching::commit(step);
+    step.append_now(DropRecord{staging_name(replica.name)});
+  } else if (is_paged(step.document)) {
+    patching::drop(step);
+    step.append_now(MoveRecord{staging_name(replica.name), replica.name});
     step.append_now(SpaceRecord{replica.name, step.document.self(), step.context().clock.last()});
-    step.append_now(CellsRecord{replica.name, {{std::string(copies::progress_key), {}}}});
+    step.append_now(CellsRecord{
+        replica.name,
+        {{std::string(copies::progress_key), {}}, {std::string(copies::staged_bytes_key), {}}}});
   }
   step.checkpoint();
   replica.log.was_replaced = true;

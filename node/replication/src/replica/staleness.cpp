@@ -70,16 +70,15 @@ bool awaits_all_hubs(const Step& step, const Peer& leaf) {
 }
 
 std::uint64_t complete_until(const Step& step) {
-  const MemberList& members = step.node.members;
   const auto& of_all_spaces = step.node.hubs.caught_up_at;
   Micros until = step.now();  // monotonic, because the wall clock may have jumped since
-  for (const auto& [name, entry] : members.entries) {
-    if (name == step.options().name || MemberEntry(entry).leaf) continue;
+  for (const std::string& name : step.holders.roster().names) {
+    if (name == step.options().name || step.holders.entry_of(name).leaf) continue;
     const Peer* peer = step.node.peers.find(name);
     const bool is_connected = peer != nullptr && peer->alive;
     // In a large overlay, the writes of most members come by way of others.
     const bool is_distant =
-        !is_connected && !members.has_full_mesh() && members.life_of(name) == Life::alive;
+        !is_connected && !step.holders.has_full_mesh() && step.holders.life_of(name) == Life::alive;
     if (is_distant || (is_connected && step.replica.is_absent_at(*peer))) continue;
     const auto of_all = of_all_spaces.find(name);
     const Progress* progress = peer != nullptr ? step.replica.find(*peer) : nullptr;

@@ -1,5 +1,5 @@
-// One input to a replica: the replica, a read-only view of the node, and the effects so far.
-// A Step exists only during that input.
+// One input to a replica: the replica, the set of its holders, a read-only view of the node, and
+// the effects so far. A Step exists only during that input.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 #include "host/merges.h"
 #include "members/device_index.h"
-#include "members/member_list.h"
+#include "members/replica_set.h"
 #include "members/restore_wait.h"
 #include "peers/peer_table.h"
 #include "replica/effects.h"
@@ -29,7 +29,6 @@ struct HubTimes {
 
 struct NodeView {
   const PeerTable& peers;
-  const MemberList& members;
   const DeviceIndex& devices;
   const BatchQueue& log;
   const Timekeeper& time;
@@ -40,12 +39,19 @@ struct NodeView {
 
 class Step : public Part {
  public:
-  Step(Context& context, const NodeView& view, Replica& subject, Effects& output)
-      : Part(context), node(view), replica(subject), document(subject.document()), effects(output) {
+  Step(Context& context, const NodeView& view, const ReplicaSet& set, Replica& subject,
+       Effects& output)
+      : Part(context),
+        node(view),
+        holders(set),
+        replica(subject),
+        document(subject.document()),
+        effects(output) {
     if (!is_system()) note_merges(document);
   }
 
   const NodeView& node;
+  const ReplicaSet& holders;
   Replica& replica;
   Document& document;
   Effects& effects;
@@ -55,7 +61,7 @@ class Step : public Part {
   bool is_system() const { return replica.kind != Replica::Kind::user; }
   // Whether its events show in counters and notices.
   bool is_counted() const {
-    return replica.kind == Replica::Kind::members ? node.members.has_overlay() : !is_system();
+    return replica.kind == Replica::Kind::members ? holders.has_overlay() : !is_system();
   }
   void wake_by(Micros when) { replica.deadline = std::min(replica.deadline, when); }
 
@@ -96,6 +102,8 @@ class Step : public Part {
   void checkpoint_soon();                      // a later batch may have it, if the space is in use
 
   // ---- The disk ----
+  // How much of a copy one step reads. A leaf is stale again if its rebase takes too long.
+  std::size_t part_bytes() const { return std::max<std::size_t>(options().part_bytes, 1024); }
   // Reads that the host makes under the lock of the space alone. The replica then resumes its work,
   // and finds the cells in memory, or takes the result.
   struct ReadAhead {

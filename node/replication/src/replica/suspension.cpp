@@ -50,12 +50,13 @@ struct Volatile {
     codec(round.number);
     if (round.number == 0) return;
     codec(tally, round.entered, round.phase_began, round.stalls_at, round.allowed_at,
-          round.unanswered_since, round.result, round.is_result_new, round.writers);
+          round.unanswered_since, round.result, round.is_result_new, round.writers,
+          round.result_roster, round.excused);
   }
 };
 
 void resume_round(Step& step, Volatile& saved, bool has_same_members) {
-  const std::optional<std::size_t> self = step.node.members.roster.self;
+  const std::optional<std::size_t> self = step.holders.roster().self;
   if (saved.round.number == 0 || !self) return;
   Replica::Round& round = step.replica.round = std::move(saved.round);
   round.version = 1;
@@ -112,7 +113,8 @@ bool is_busy(const Step& step) {
   const Replica& replica = step.replica;
   return replica.is_leaving || !replica.devices.empty() || !replica.waiting.empty() ||
          (replica.expiry.is_sweeping && replica.expiry.collect_at != never) ||
-         replica.copy.incoming || !replica.copy.repair_from.empty() || replica.repair ||
+         replica.copy.incoming || replica.copy.patch || replica.copy.shortage ||
+         !replica.copy.repair_from.empty() || replica.repair ||
          std::ranges::any_of(step.node.peers.all(),
                              [&](const Peer& peer) { return is_exchanging(step, peer); });
 }
@@ -144,7 +146,7 @@ void cancel(Step& step) {
 bool is_waiting(const Step& step) {
   const Replica& replica = step.replica;
   const auto is_uninformed = [&](const Peer& peer) {
-    if (peer.incarnation == 0 || !step.node.members.roster.place_of(peer.name) ||
+    if (peer.incarnation == 0 || !step.holders.roster().place_of(peer.name) ||
         !replica.is_shared_with(peer)) {
       return false;
     }
@@ -201,7 +203,7 @@ void resume(Step& step, StoredSpace& stored, const Memo& memo) {
   Lasting lasting;
   Volatile rest;
   FieldReader reader(memo.bytes, memo.time_offset);
-  reader(lasting, rest);
+  reader(lasting);
   if (reader.ok()) {
     replica.garbage.stable = std::move(lasting.stable);
     replica.garbage.mark = std::move(lasting.mark);
@@ -209,6 +211,7 @@ void resume(Step& step, StoredSpace& stored, const Memo& memo) {
     restore_depended_on(step.document, lasting.depended_on);
     replica.garbage.is_new = !replica.garbage.stable.clock().empty();
   }
+  if (memo.is_of_this_process) reader(rest);
   if (reader.ok() && memo.is_of_this_process) {
     resume_writer(step, rest);
     resume_round(step, rest, memo.has_same_members);

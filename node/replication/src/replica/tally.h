@@ -28,6 +28,10 @@ class Tally {
   void change_members(const std::vector<std::string>& before, const std::vector<std::string>& now);
   // The round does not wait for this member.
   void excuse(std::size_t member) { entries_[member] = {transport::census_rounds}; }
+  bool is_excused(std::size_t member) const {
+    const Entry& entry = entries_[member];
+    return entry.round == transport::census_rounds && entry.writer == Entry{}.writer;
+  }
   bool waits_for(std::size_t member) const {
     return !is_over() && entries_[member].round < entries_[self_].round;
   }

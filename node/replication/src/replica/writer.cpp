@@ -112,15 +112,14 @@ void confirm(Step& step, const Peer& peer, const Clock& durable) {
 
 Micros confirmed_at(const Step& step, const std::set<std::string>& confirmed_by, Micros since) {
   const CoreOptions& options = step.options();
-  const MemberList& members = step.node.members;
   if (!options.confirm_replica_ids) return Micros{0};
   if (step.is_device()) {  // it reaches one hub at a time
     const bool is_shared = step.own_grant().permissions.may_read(step.replica.name);
     return is_shared && confirmed_by.empty() ? never : Micros{0};
   }
-  if (members.has_overlay() && options.members.empty()) return never;  // not read yet
+  if (step.holders.has_overlay() && !step.holders.is_known()) return never;  // not read yet
   Micros latest{0};
-  for (const std::string& member : members.witnesses()) {
+  for (const std::string& member : step.holders.witnesses()) {
     if (member == options.name || confirmed_by.contains(member)) continue;
     const Peer* peer = step.node.peers.find(member);
     if (peer && step.replica.is_absent_at(*peer)) continue;

@@ -68,10 +68,11 @@ class ChunkSender {
 class IncomingTransfer {
  public:
   IncomingTransfer(std::uint64_t id_in, std::uint64_t total_in, Micros now)
-      : id(id_in), total(total_in), progress_at_(now) {}
+      : id(id_in), total(total_in), started_at(now), progress_at_(now) {}
 
   const std::uint64_t id;
   const std::uint64_t total;
+  const Micros started_at;
 
   // The chunk must lie within `total`. Chunks after a gap are dropped beyond `ahead_bytes_max`.
   void add(std::uint64_t offset, std::string bytes, std::size_t ahead_bytes_max, Micros now);
