@@ -40,6 +40,7 @@ class AddCommand(MetadataHookInterface):
     def update(self, metadata: dict[str, Any]) -> None:
         # Without a program, the command would hide a `rejoin` that is installed elsewhere.
         metadata["scripts"] = {} if CLIENT_ONLY else {"rejoin": "rejoin._link.program:main"}
+        metadata["scripts"]["rejoin-mcp"] = "rejoin.mcp.__main__:main"
 
 
 class AddProgram(BuildHookInterface):

@@ -234,7 +234,7 @@ def open(
     try:
         started = process.start()
         node = _greet(pool)
-        if not started:
+        if not started and wanted:  # without settings, a restart takes the latest ones
             _join(node, process, wanted)
         if process.is_managed():
             pool.manage(process)

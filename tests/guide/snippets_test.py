@@ -14,6 +14,7 @@ A fenced block is taken by its language:
   bash, yaml   in how-to/kubernetes.md are run by tests/kubernetes/test_pages.py
   bash, nginx   in how-to/production.md are run by test_production.py
   nginx   in how-to/port-443.md is run by tests/wss/test_walled_site.py
+  json    in how-to/mcp.md is run by python/tests/mcp_server/test_clients.py
 The tutorials in docs/getting-started are played by test_tutorials.py instead.
 A line `<!-- not run: REASON -->` before a block leaves it out.
 """
@@ -38,7 +39,7 @@ PATIENCE = 60  # seconds
 LEFT_OUT_MAX = 8  # blocks
 SCENARIO_PAGES = {"simulation.md", "scenario-keys.md"}
 LANGUAGES = {"", "sh", "toml", "admin", "c", "cpp", "cmake", "python", "text", "bash", "ts", "nginx", "haproxy",
-             "yaml"}
+             "yaml", "json"}
 FENCE = re.compile(r"^(?:<!-- (not run: .+) -->\n)?```(.*)\n((?s:.*?))^```$", re.MULTILINE)
 # What another node wrote may still be on its way.
 PROGRAM = """#!/bin/bash

@@ -18,6 +18,7 @@ EXAMPLES = {
     "langgraph": ("langgraph.md", "rejoin.langgraph"),
     "openai-agents": ("python.md", "rejoin.openai_agents"),
     "google-adk": ("python.md", "rejoin.google_adk"),
+    "mcp": ("mcp.md", "rejoin.mcp"),
     "simulation": ("simulate-python.md", "rejoin.testing.simulation"),
     "claude-agent": ("python.md", "rejoin.claude_agent"),
 }
