@@ -19,7 +19,7 @@ def _stdio(arguments: argparse.Namespace) -> None:
     with needs("mcp"):
         from rejoin.mcp._tools import create_server
 
-    if arguments.url:
+    if arguments.url is not None:
         if not (token := os.environ.get("REJOIN_TOKEN")):
             raise rejoin.InvalidArgument("--url needs an access token in REJOIN_TOKEN")
         store_of = cache(remote_stores(arguments.url, arguments.space))
@@ -43,6 +43,8 @@ def _http(arguments: argparse.Namespace) -> None:
             "--plaintext behind a proxy that terminates TLS",
             arguments.host,
         )
+    for file in filter(None, (arguments.certificate, arguments.key)):
+        os.stat(file)  # the error of the TLS library omits the name
     uvicorn.run(
         create_app(remote_stores(arguments.url, arguments.space)),
         host=arguments.host,

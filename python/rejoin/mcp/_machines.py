@@ -78,7 +78,7 @@ def _reconfigured(node: Node, key: str, **changes: object) -> Iterator[None]:
     """Restart the node with other settings, and with the previous ones if the block fails."""
     directory = node.directory
     previous = config.last_settings(directory)
-    if not previous:
+    if not getattr(node._mode.pool, "process", None):  # a service, which this cannot start again
         raise InvalidArgument("this node has its own config; set its peers there", str(directory))
     key_file = directory / f"mcp-{secrets.token_hex(4)}.key"
     with open(key_file, "x", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:

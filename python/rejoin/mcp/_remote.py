@@ -4,6 +4,7 @@ from collections.abc import Callable
 from functools import lru_cache
 
 import rejoin
+from rejoin._link.address import is_url, transport_to
 from rejoin.mcp._store import DEFAULT_SPACE, Store
 
 _CALLERS_MAX = 256  # that keep their connections and causal tokens
@@ -11,6 +12,9 @@ _CALLERS_MAX = 256  # that keep their connections and causal tokens
 
 def remote_stores(urls: str, space: str | None) -> Callable[[str], Store]:
     """Return a function that has a node check a token, and returns that token's store."""
+    if not is_url(urls):  # `connect` would use an admin socket, which admits every caller
+        raise rejoin.InvalidArgument("expected a URL such as http://127.0.0.1:7080", "--url")
+    transport_to(urls, "unused", None, 0).close()  # checks the URLs now, and sends nothing
     node_of = lru_cache(_CALLERS_MAX)(lambda token: rejoin.connect(urls, token=token))
     store_in = lru_cache(_CALLERS_MAX)(Store)
 

@@ -55,7 +55,7 @@ def test_the_callers_rule_applies(service):
             lambda: scribe.search(query="secret"),
             lambda: scribe.forget(id=memory_id),
         ]:
-            with pytest.raises(ToolFailed, match="token|rule"):
+            with pytest.raises(ToolFailed, match=r"token|rule"):
                 refused()
 
 
@@ -71,3 +71,9 @@ def test_tokens_do_not_cross_the_network_in_the_clear(service):
     command = [*COMMAND, "http", "--url", service.node_url, "--host", "0.0.0.0"]
     ran = subprocess.run(command, capture_output=True, text=True, timeout=120)
     assert ran.returncode == 1 and "--certificate" in ran.stderr
+
+
+def test_only_urls_name_nodes_because_the_admin_socket_checks_no_token(service):
+    for wrong in str(service.node.directory), "127.0.0.1:7080", "tcp://127.0.0.1:7000", "":
+        with pytest.raises(rejoin.InvalidArgument):
+            remote_stores(wrong, None)

@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager
 
 import pytest
 from mcp_clients import COMMAND, python_client, stdio
-from real_nodes import reserved_address, wait_until
+from real_nodes import Node, reserved_address, wait_until
 
 import rejoin
 from rejoin._link.config import last_settings
@@ -103,3 +103,11 @@ def test_a_failed_command_leaves_the_node_working(tmp_path, address):
                 _machines.join(node, wrong)
         assert last_settings(tmp_path) == before
         assert node.endpoint.endswith(address.partition(":")[2])
+
+
+def test_a_node_that_runs_as_a_service_is_not_stopped(tmp_path, address):
+    rejoin.open(tmp_path / "service", name="service").close()
+    with Node(tmp_path, "service") as service, rejoin.open(service.directory) as node:
+        with pytest.raises(rejoin.InvalidArgument, match="its own config"):
+            _machines.invite(node, address, new_key=False)
+        assert node.call("hello")["pid"] == service.pid
