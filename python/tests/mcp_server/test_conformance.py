@@ -54,7 +54,8 @@ def url(service):
 @pytest.mark.parametrize("revision", SCENARIOS)
 def test_the_scenarios_that_apply_pass(npm, url, tmp_path, revision):
     suite = [npm / "nodejs/bin/node", npm / "node_modules/.bin/conformance", "server"]
-    subprocess.run([*suite, "--url", url, "--requirements", revision, "--output-dir", tmp_path])
+    options = ["--requirements", revision, "--timeout", "120000", "--output-dir", tmp_path]
+    subprocess.run([*suite, "--url", url, *options])
     for scenario in SCENARIOS[revision]:
         (file,) = tmp_path.glob(f"server-{scenario}-2*/checks.json")
         checks = [c for c in json.loads(file.read_text()) if c["id"] not in NEED_EXAMPLE_TOOL]
