@@ -1,12 +1,19 @@
 """What the frameworks' adapters share, and what they check before they begin."""
 
+import hashlib
+import json
 import re
+import secrets
+from base64 import urlsafe_b64encode
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import timedelta
 from importlib import metadata
 
+from rejoin._data.containers import Place
+from rejoin._data.paths import names_of
 from rejoin._data.ref import duration_ms
+from rejoin._link.modes import Async
 from rejoin._offload import offload_large_values
 from rejoin._space import AsyncSpace, Space
 from rejoin.errors import InvalidArgument, WrongType
@@ -24,6 +31,10 @@ UNKNOWN_OUTCOME = (
     "Do not repeat it; tell the user that it needs to be checked."
 )
 """The result that a merge gives to a tool call that may have run."""
+
+CANCELLED = "This call was waiting for approval when the conversation continued, and was cancelled."
+
+_ID_BYTES = 9
 
 
 @contextmanager
@@ -77,3 +88,34 @@ def checked_ttl(ttl: float | timedelta | None) -> float | timedelta | None:
     if duration_ms(ttl) == 0:
         raise InvalidArgument("must be greater than 0; None disables expiry", "ttl")
     return ttl
+
+
+def new_id() -> str:
+    return secrets.token_urlsafe(_ID_BYTES)
+
+
+def digest(*parts: object) -> str:
+    """An id that every region derives alike."""
+    hashed = hashlib.blake2b(json.dumps(parts, sort_keys=True).encode(), digest_size=_ID_BYTES)
+    return urlsafe_b64encode(hashed.digest()).decode()
+
+
+def unused_digest(taken: set[str], *parts: object) -> str:
+    """Reserve an id that another region derives too, and that is not taken."""
+    identity = digest(*parts)
+    while identity in taken:
+        identity = digest(identity)
+    taken.add(identity)
+    return identity
+
+
+async def names_ever_used(space: AsyncSpace, parent: Place[Async], prefix: str = "") -> list[str]:
+    """Return the names with this prefix in a map's current state and in its history."""
+    names, depth = set(await parent.keys(prefix)), len(names_of(parent.path))
+    with suppress(InvalidArgument):  # the space keeps no history
+        page = await space.call("feed", path=parent.path, limit=1000)
+        while page["steps"]:
+            paths = {write["path"] for step in page["steps"] for write in step.get("writes", ())}
+            names.update(name for each in paths for name in names_of(each)[depth : depth + 1])
+            page = await space.call("feed", path=parent.path, limit=1000, cursor=page["cursor"])
+    return sorted(name for name in names if name.startswith(prefix))

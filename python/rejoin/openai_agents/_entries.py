@@ -21,16 +21,14 @@ the element, it is removed and expires with it. Items that release 0.1.1 stored 
 
 from __future__ import annotations
 
-import hashlib
 import json
 import re
-import secrets
-from base64 import urlsafe_b64encode
 from collections import Counter
 from dataclasses import dataclass
 from typing import Any
 
-_ID_BYTES = 9
+from rejoin._adapters import digest
+
 _FIRST_KEY = re.compile(r'\{("(?:[^"\\]|\\.)*":)(?=\{"id":)')
 _REJECTION = "Tool execution was not approved."
 _decode = json.JSONDecoder().raw_decode
@@ -79,16 +77,6 @@ def _tag_of(text: str) -> dict[str, Any]:
         if text.startswith(f",{key[1]}", end):
             return dict(tag)
     return {}
-
-
-def new_id() -> str:
-    return secrets.token_urlsafe(_ID_BYTES)
-
-
-def digest(*parts: object) -> str:
-    """An id that every region derives alike."""
-    hashed = hashlib.blake2b(json.dumps(parts, sort_keys=True).encode(), digest_size=_ID_BYTES)
-    return urlsafe_b64encode(hashed.digest()).decode()
 
 
 def field(item: object, name: str) -> Any:

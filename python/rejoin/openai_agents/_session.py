@@ -11,13 +11,12 @@ from itertools import groupby, takewhile
 from typing import Any
 
 import rejoin
-from rejoin._adapters import checked_space, checked_ttl, needs
+from rejoin._adapters import checked_space, checked_ttl, names_ever_used, needs
 from rejoin._data.ref import duration_ms
 from rejoin._data.values import record
 from rejoin._link.wire import Json
 from rejoin.openai_agents import _hooks, _tagging
 from rejoin.openai_agents._entries import Entry, parse, tagged
-from rejoin.openai_agents._listing import ids_ever_used
 from rejoin.openai_agents._merge import conversation
 
 with needs("openai-agents"):
@@ -115,7 +114,8 @@ class RejoinSession(SessionABC):
                 'must end with a separator, as "user-1:" does, so that it cannot match "user-12"',
                 "prefix",
             )
-        ids = await ids_ever_used(checked_space(space), prefix)
+        checked = checked_space(space)
+        ids = await names_ever_used(checked, checked["openai"], prefix)
         for session_id in ids:
             await RejoinSession(session_id, space).erase_session()
         return ids

@@ -7,14 +7,13 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from rejoin._adapters import digest, new_id, unused_digest
 from rejoin.openai_agents._entries import (
     Entry,
     call_answered,
     call_made,
     content_key,
-    digest,
     field,
-    new_id,
 )
 
 Tag = dict[str, Any]
@@ -72,7 +71,8 @@ def tags_for_rewrite(
             tag["id"] = former[key].pop(0)
             in_new_turn = False
         else:
-            tag["id"] = _derive(taken, previous, key)  # the same edit in two regions counts once
+            # The same edit in two regions counts once.
+            tag["id"] = unused_digest(taken, previous, key)
             in_new_turn = in_new_turn or is_user
             if is_summary or field(item, "type") == "compaction":
                 tag["summary"] = True
@@ -95,15 +95,6 @@ def _ids_in_use(shown: list[Entry]) -> set[str]:
     return {*(entry.id for entry in shown), *gone}
 
 
-def _derive(taken: set[str], *parts: object) -> str:
-    """Reserve an id that another region derives too, and that the session does not use."""
-    identity = digest(*parts)
-    while identity in taken:
-        identity = digest(identity)
-    taken.add(identity)
-    return identity
-
-
 def _former_ids(keys: list[str], removed: list[tuple[str, str]]) -> dict[str, list[str]]:
     """Ids by content. A batch that keeps only some equal items keeps the latest of them."""
     former: dict[str, list[str]] = defaultdict(list)
@@ -120,7 +111,7 @@ def _mark_summary(tags: list[Tag], dropped: list[str], taken: set[str]) -> None:
     # Summaries of the same items share ids, so whatever covers one covers the others.
     covered = digest(*sorted(dropped))
     for number, tag in enumerate(summary):
-        tag.update(id=_derive(taken, covered, number), summary=True)
+        tag.update(id=unused_digest(taken, covered, number), summary=True)
     if summary:
         summary[0]["covers"] = dropped
 
@@ -141,7 +132,7 @@ def _link_outputs(
             pending[call] = tag["id"]
         elif call := pending.pop(call_answered(item), None):
             taken.discard(tag["id"])
-            tag["id"] = _derive(taken, call, "output")
+            tag["id"] = unused_digest(taken, call, "output")
             if call in earlier:
                 tag.update(call=call, after=previous)
         previous = tag["id"] if isinstance(item, dict) and item else None  # see `tagged`

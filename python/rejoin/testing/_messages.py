@@ -18,9 +18,9 @@ class _Item(NamedTuple):
 def check_messages(messages: Iterable[object], *, allow_pending: bool = False) -> None:
     """Assert that each tool call has exactly one result before the conversation continues.
 
-    Accepts LangChain messages, OpenAI Agents SDK items, and the message dicts of the OpenAI and
-    Anthropic APIs. A result without a call and a repeated LangChain message id fail too. With
-    `allow_pending`, the last calls may be unanswered, as they are at an interrupt.
+    Accepts LangChain and Pydantic AI messages, OpenAI Agents SDK items, and the message dicts of
+    the OpenAI and Anthropic APIs. A result without a call and a repeated LangChain message id fail
+    too. With `allow_pending`, the last calls may be unanswered, as they are at an interrupt.
     """
     __tracebackhide__ = True
     if problems := list(_problems(map(_parse, messages), allow_pending)):
@@ -63,9 +63,11 @@ def _parse(message: Any) -> _Item:
         return _responses_item(dict(message))
     if hasattr(message, "additional_kwargs"):  # LangChain's BaseMessage
         return _chat_item(vars(message), message.id)
+    if getattr(message, "kind", None) in ("request", "response"):
+        return _pydantic_ai_item(message)
     raise WrongType(
-        "expected a list of LangChain messages, Agents SDK items or dicts with a role; "
-        f"it contains {message!r:.80}"
+        "expected a list of LangChain or Pydantic AI messages, Agents SDK items or dicts with a "
+        f"role; it contains {message!r:.80}"
     )
 
 
@@ -82,6 +84,15 @@ def _chat_item(message: Mapping[str, Any], identity: str | None) -> _Item:
     is_output = message.get("type") == "message" and message.get("role") == "assistant"
     calls = [request["id"] for request in requests if request.get("id")]
     return _Item(calls, results, bool(calls) or not is_output, identity)
+
+
+def _pydantic_ai_item(message: Any) -> _Item:
+    calls, results = (
+        [part.tool_call_id for part in message.parts if part.part_kind == kind]
+        for kind in ("tool-call", "tool-return")
+    )
+    is_prompt = any(part.part_kind == "user-prompt" for part in message.parts)
+    return _Item(calls, results, is_prompt or message.kind == "response")
 
 
 def _responses_item(item: dict[str, Any]) -> _Item:

@@ -6,12 +6,15 @@ from pathlib import Path
 import pytest
 from google.adk.events import Event, EventActions
 from google.genai.types import Content, Part
+from pydantic_ai import Conversation
+from pydantic_ai.messages import ModelRequest
 
 import rejoin
 from rejoin._offload import offload_large_values
 from rejoin.claude_agent import RejoinSessionStore
 from rejoin.google_adk import RejoinSessionService
 from rejoin.openai_agents import RejoinSession
+from rejoin.pydantic_ai import RejoinConversationStore
 
 
 class OpenAI:
@@ -90,6 +93,29 @@ class Adk:
         await self.service.erase_user(app_name="app", user_id=user)
 
 
+class PydanticAI:
+    indexed = "/pydantic_ai/conversations/*/messages/*"
+
+    def __init__(self, space):
+        self.store = RejoinConversationStore(space)
+        self.erase_user = self.store.erase_scope
+
+    async def write(self, user, name, texts):
+        messages = list(map(ModelRequest.user_text_prompt, texts))
+        conversation = Conversation(conversation_id=f"{user}:{name}", messages=messages)
+        await self.store.save(conversation, scope=user)
+        await self.store.update(conversation.conversation_id, title=texts[0])
+
+    async def read(self, user, name):
+        return await self.store.load(f"{user}:{name}")
+
+    async def delete(self, user, name):
+        await self.store.delete(f"{user}:{name}")
+
+    async def erase_session(self, user, name):
+        await self.store.erase_conversation(f"{user}:{name}")
+
+
 SESSIONS = {
     "secretfirst": ("a/1", "first"),
     "secretsecond": ("a/1", "second"),
@@ -118,7 +144,7 @@ async def traces(space, adapter, references):
     return {way: secrets_in(value) for way, value in found.items()}
 
 
-@pytest.mark.parametrize("adapter", [OpenAI, Claude, Adk])
+@pytest.mark.parametrize("adapter", [OpenAI, Claude, Adk, PydanticAI])
 async def test_erasing_a_session_and_then_a_user_leaves_no_trace(regions, until, adapter):
     spaces = [node.space("agents", history=True) for node in (regions.a, regions.b)]
     spaces[0].index("text").create(adapter.indexed, text="/")

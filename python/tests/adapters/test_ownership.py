@@ -4,11 +4,13 @@ import pytest
 from google.adk.events import Event
 from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.types import Command, interrupt
+from pydantic_ai import Agent, Conversation
 
 from rejoin.claude_agent import RejoinSessionStore
 from rejoin.google_adk import RejoinSessionService
 from rejoin.langgraph import RejoinSaver, auto_merge
 from rejoin.openai_agents import RejoinSession
+from rejoin.pydantic_ai import ApproveOnce, RejoinConversationStore
 
 THREAD = {"configurable": {"thread_id": "t"}}
 
@@ -42,8 +44,18 @@ async def google_adk(space):
     return len(session.events)
 
 
+async def pydantic_ai(space):
+    """Only an approval needs the owner."""
+    store = RejoinConversationStore(space)
+    conversation = await store.load("c") or Conversation(conversation_id="c")
+    agent = Agent("test", capabilities=[ApproveOnce(store)])
+    await store.save(await agent.run("hi", conversation=conversation))
+    await store.update("c", title="Greetings")
+    return len((await store.load("c")).messages) // 2
+
+
 @pytest.mark.socket_only
-@pytest.mark.parametrize("turn", [langgraph, openai_agents, claude_agent, google_adk])
+@pytest.mark.parametrize("turn", [langgraph, openai_agents, claude_agent, google_adk, pydantic_ai])
 async def test_a_conversation_over_two_nodes_moves_no_ownership(regions, turn):
     def authors():
         regions.settle()

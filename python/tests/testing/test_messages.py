@@ -2,6 +2,7 @@
 
 import pytest
 from langchain_core.messages import AIMessage, HumanMessage, ToolMessage, messages_to_dict
+from pydantic_ai.messages import ModelRequest, ModelResponse, ToolCallPart, ToolReturnPart
 
 import rejoin
 from rejoin.openai_agents import RejoinSession
@@ -40,12 +41,19 @@ def anthropic(kind, ids):
     return [{"role": "user", "content": [{"type": "tool_result", "tool_use_id": i} for i in ids]}]
 
 
+def pydantic_ai(kind, ids):
+    if kind == "call":
+        return [ModelResponse([ToolCallPart("f", {}, i) for i in ids])]
+    results = [ToolReturnPart("f", "ok", i) for i in ids]
+    return [ModelRequest(results) if ids else ModelRequest.user_text_prompt("Hi.")]
+
+
 def history(form, script):
     steps = (step.partition(":") for step in script.split())
     return [message for kind, _, ids in steps for message in form(kind, ids)]
 
 
-@pytest.fixture(params=[langchain, serialized, chat, responses, anthropic])
+@pytest.fixture(params=[langchain, serialized, chat, responses, anthropic, pydantic_ai])
 def form(request):
     return request.param
 

@@ -14,11 +14,10 @@ from typing import Any, NamedTuple
 from langchain_core.messages import BaseMessage, ToolMessage
 
 import rejoin
-from rejoin._adapters import UNKNOWN_OUTCOME
+from rejoin._adapters import CANCELLED, UNKNOWN_OUTCOME
 from rejoin.langgraph._merge.ancestry import Ancestry
 from rejoin.langgraph._merge.updates import listed
 
-CANCELLED = "This call was waiting for approval when the conversation continued, and was cancelled."
 _PLACEHOLDERS = (
     UNKNOWN_OUTCOME,
     CANCELLED,

@@ -19,6 +19,7 @@ from rejoin.testing.simulation._scheduler import Replacement, replace
 _LAST_TIMESTAMPS = {
     "uuid": ("_last_timestamp", "_last_timestamp_v6", "_last_timestamp_v7"),
     "langgraph.checkpoint.base.id": ("_last_v6_timestamp",),
+    "pydantic_ai._uuid": ("_last_timestamp_v7",),
 }
 _MODULE_FUNCTIONS = [name for name in random.__all__ if hasattr(getattr(random, name), "__self__")]
 
