@@ -3,13 +3,20 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
+from typing import Any
 
 from pydantic import TypeAdapter
 from pydantic_ai import DeferredToolRequests, RunUsage
 from pydantic_ai.conversation_store import ConversationEntry, ConversationRecord
-from pydantic_ai.messages import ModelMessage, ModelRequest, ModelResponse, ToolReturnPart
+from pydantic_ai.messages import (
+    ModelMessage,
+    ModelRequest,
+    ModelResponse,
+    ToolReturnPart,
+    repair_messages,
+)
 
 from rejoin.pydantic_ai._merge import History, Item
 from rejoin.pydantic_ai._saves import Pause, Save, outline
@@ -25,6 +32,10 @@ def split_id(entry_id: str) -> tuple[str, str]:
     return item_id, conversation_id
 
 
+def head_of(stored: Stored) -> str | None:
+    return f"{stored.base.items[-1].id}:{stored.id}" if stored.base.items else None
+
+
 def record_of(stored: Stored) -> ConversationRecord | None:
     history = stored.base
     if not history.saves:
@@ -35,7 +46,7 @@ def record_of(stored: Stored) -> ConversationRecord | None:
     forked_from, forked_at = next((s.fork for s in history.saves if s.fork), (None, None))
     return ConversationRecord(
         conversation_id=stored.id,
-        head_id=f"{history.items[-1].id}:{stored.id}" if history.items else None,
+        head_id=head_of(stored),
         usage=_usage(history),
         deferred_tool_requests=_requests(history),
         scope=history.scope,
@@ -69,12 +80,13 @@ def change(
     kept = base.path_to(split_id(after)[0]) if after else []
     added = outline([item.entry for item in kept if not item.notes], messages)
     path = kept + [Item(entry) for entry, _ in added]
+    ids = [item.id for item in path]
     shared = 0
     while shared < min(len(path), len(base.items)) and path[shared].id == base.items[shared].id:
         shared += 1
     line = [item.id for item in path[shared:] if not item.notes]
     visible = {entry.id for entry in base.visible}
-    hidden = visible - {item.id for item in path} if shared < len(base.items) else set()
+    hidden = visible - set(ids) if shared < len(base.items) else set()
 
     pauses: dict[str, Pause | None] = {base.waiting: None} if base.waiting else {}
     last = next((item.entry for item in reversed(path) if item.entry.key), None)
@@ -83,17 +95,17 @@ def change(
         pauses[last.key] = Pause(
             approvals=approvals, requests=_REQUESTS.dump_json(requests).decode()
         )
-        for item in path[[item.id for item in path].index(last.id) + 1 :]:
+        for item in path[ids.index(last.id) + 1 :]:
             item.entry.turn = last.turn  # a prompt that was queued at the pause
-    elif last and last.key and hidden and last.key in base.pauses:
+    elif last and last.key and hidden and not any(i.notes and i.entry is last for i in path):
         pauses[last.key] = None  # going back does not ask for the approval again
 
-    runs = {entry.run for entry, _ in added} - {None}
+    runs = {entry.run for entry, _ in added if entry.id not in base.entries} - {None}
     own = [save.id for save in stored.history.saves if save.run in runs]
     tips, before = [split_id(tip)[0] for tip in record.branches], _branches(base)
     save = Save(
         id=record.revision,
-        parents=(*base.heads, *own),
+        parents=tuple(dict.fromkeys((*base.heads, *own))),
         time=record.updated_at,
         origin=stored.origin if stored.history.saves else record.scope,
         scope=record.scope,
@@ -119,6 +131,32 @@ def change(
     return save, {entry.id: text for entry, text in added if entry.id not in base.entries}, path
 
 
+def additions(stored: list[ModelMessage], saved: list[ModelMessage]) -> list[ModelMessage]:
+    """What `saved` adds to `stored`, if `repair_messages` explains all other differences.
+
+    That function joins adjacent requests, which the framework takes for an edit of all that follows.
+    """
+    responses = [index for index, m in enumerate(stored) if isinstance(m, ModelResponse)]
+    if not responses or stored[responses[-1]] not in saved:
+        return []
+    old, new = responses[-1] + 1, saved.index(stored[responses[-1]]) + 1
+    if repair_messages(stored[:old]) != repair_messages(saved[:new]):
+        return []
+    known = [part for request in stored[old:] for part in request.parts]
+    added = []
+    for message in saved[new:]:
+        shared = [index for index, part in enumerate(message.parts) if part in known]
+        known = [part for part in known if part not in message.parts]
+        if not shared or len(shared) < len(message.parts):
+            added.append(_without(message, shared))
+    return [] if known else added
+
+
+def _without(message: ModelMessage, indexes: Collection[int]) -> ModelMessage:
+    parts: list[Any] = [part for index, part in enumerate(message.parts) if index not in indexes]
+    return replace(message, parts=parts) if indexes else message
+
+
 def _shown(item: Item, message: ModelMessage) -> ModelMessage:
     if item.notes and isinstance(message, ModelResponse):
         results = [
@@ -135,10 +173,7 @@ def _shown(item: Item, message: ModelMessage) -> ModelMessage:
             for call in [message.tool_calls[number]]
         ]
         return ModelRequest(results, conversation_id=message.conversation_id)
-    if item.omitted:
-        message = replace(message)
-        message.parts = [p for n, p in enumerate(message.parts) if n not in item.omitted]  # type: ignore[assignment]
-    return message
+    return _without(message, item.omitted)
 
 
 def _branches(history: History) -> dict[str, Save]:

@@ -18,11 +18,12 @@ from pydantic_ai.conversation_store import (
     ConversationStore,
 )
 from pydantic_ai.exceptions import UserError
+from pydantic_ai.messages import ModelMessage
 
 import rejoin
 from rejoin._adapters import checked_space, checked_ttl
 from rejoin.pydantic_ai._approvals import is_unguarded
-from rejoin.pydantic_ai._records import change, entries_of, record_of, split_id
+from rejoin.pydantic_ai._records import additions, change, entries_of, head_of, record_of, split_id
 from rejoin.pydantic_ai._storage import Storage, Stored
 
 
@@ -44,6 +45,7 @@ class RejoinConversationStore(ConversationStore):
         self._storage = Storage(checked_space(space), checked_ttl(ttl))
         self._require_approve_once = require_approve_once
         self._snapshot: Stored | None = None  # see `_at`
+        self._saved: list[ModelMessage] = []
         self._written: list[ConversationEntry] = []
 
     async def load(
@@ -76,6 +78,7 @@ class RejoinConversationStore(ConversationStore):
                 "Pass `capabilities=[ApproveOnce(store)]` to the agent."
             )
         view = self._at(replace(stored, base=base))
+        view._saved = list(saved.messages)
         await ConversationStore.save(view, conversation, scope=scope)
         return view._written
 
@@ -136,6 +139,14 @@ class RejoinConversationStore(ConversationStore):
             except LookupError as error:
                 raise ConversationConflict(record.conversation_id) from error
             after = None
+        elif self._saved and after != (head := head_of(stored)):
+            before = [entry.message for entry in await self.read_history(head)]
+            if added := additions(before, self._saved):
+                after, messages, record = (
+                    head,
+                    added,
+                    replace(record, branches=record.branches[:-1]),
+                )
         owner = stored.base.scope if stored.base.saves else record.scope
         while True:
             is_stale = stored.history.saves and stored.history.scope != owner

@@ -11,6 +11,7 @@ from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from functools import partial
 from pathlib import Path
+from unittest import mock
 
 import pytest
 from pydantic_ai import (
@@ -44,7 +45,7 @@ from pydantic_ai.ui.vercel_ai import VercelAIAdapter
 from rejoin._adapters import CANCELLED, UNKNOWN_OUTCOME
 from rejoin.pydantic_ai import ApprovalRefused, ApproveOnce, RejoinConversationStore
 from rejoin.pydantic_ai._merge import STILL_WAITING
-from rejoin.testing import check_messages
+from rejoin.testing import Regions, check_messages
 
 VECTORS = json.loads((Path(__file__).parents[3] / "tests/vectors/openai_sessions.json").read_text())
 DENIED = "The tool call was denied."
@@ -159,8 +160,10 @@ async def refusal(attempt):
 
 
 @pytest.fixture(scope="module")
-def regions(tmp_path_factory, open_regions):
-    with open_regions(tmp_path_factory.mktemp("regions")) as both:
+def regions(tmp_path_factory, open_node):
+    with mock.patch("rejoin.open", partial(open_node, exclusive={"wait_ms": 100})):
+        both = Regions(tmp_path_factory.mktemp("regions"))
+    with both:
         yield both
 
 
@@ -269,6 +272,18 @@ async def test_overlapping_runs_on_one_node_are_all_kept(app):
     assert turns == [[f"look {n}", f"call:{n}", f"found {n}", "ok"] for n in range(5)]
     usage = (await app.load()).usage
     assert (usage.requests, usage.tool_calls) == (11, 5)
+
+
+async def test_repairing_a_history_is_not_an_edit(app):
+    await app.run("look+pay 1")
+    await app.answer()  # leaves two adjacent requests, which a repair joins
+    paused = await app.run("look+pay 2")
+    before = await app.store.load_entries("c")
+    await app.run("no", replace(paused, messages=repair_messages(paused.messages)))
+    after = await app.store.load_entries("c")
+    assert after[: len(before)] == before
+    assert labels(entry.message for entry in after[len(before) :])[1:] == ["no", "ok"]
+    assert (await app.store.read_record("c")).branches == []
 
 
 async def test_saving_a_result_again_adds_nothing(app):
@@ -591,7 +606,7 @@ async def converse(regions, seed, rounds):
         messages = (await merged(regions, apps)).messages
         readable, shown = prompts(messages), labels(messages)
         assert set(asked) - replaced <= set(readable) <= set(asked)
-        assert all(shown.count(prompt) == 1 for prompt in set(asked) - replaced)
+        assert [prompt for prompt in set(asked) - replaced if shown.count(prompt) != 1] == []
         for order in paid:
             assert f"paid {order}" in shown or f"call:{order}" not in shown
     patient = App(apps[0].space, paid, name)
