@@ -32,7 +32,15 @@ This page lists the public headers and the types that they declare. Each link op
 [Doxygen reference](cpp/index.html), which has its own search for functions and members. For an
 introduction, see the [C++ guide](../how-to/cpp.md).
 """
-PYTHON_MODULES = ["aio", "testing", "langgraph", "openai_agents", "claude_agent", "google_adk"]
+PYTHON_MODULES = [
+    "aio",
+    "testing",
+    "langgraph",
+    "openai_agents",
+    "claude_agent",
+    "google_adk",
+    "pydantic_ai",
+]
 PYTHON_INTRODUCTION = """# Python API
 
 This reference is generated from the `rejoin` package. For an introduction, see the

@@ -8,7 +8,7 @@ from functools import cache, partial
 from typing import Any
 
 import rejoin
-from rejoin._adapters import UNKNOWN_OUTCOME
+from rejoin._adapters import CANCELLED, UNKNOWN_OUTCOME
 from rejoin._http import waits
 from rejoin.langgraph._claim import at_holder
 from rejoin.langgraph._head import Head
@@ -16,7 +16,7 @@ from rejoin.langgraph._lease import Lease
 from rejoin.langgraph._merge.ancestry import Graph
 from rejoin.langgraph._merge.branches import Merger
 from rejoin.langgraph._merge.pending import may_have_tasks
-from rejoin.langgraph._merge.tool_calls import CANCELLED, field
+from rejoin.langgraph._merge.tool_calls import field
 from rejoin.langgraph._merge.updates import listed
 from rejoin.langgraph._resume import ResumeRefused
 from rejoin.langgraph._threads.layout import config_of

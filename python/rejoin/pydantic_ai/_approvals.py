@@ -115,9 +115,8 @@ class ApproveOnce(AbstractCapability[Any]):
                 raise ApprovalRefused(conversation_id, "not_stored")
             pause = history.open_pause(key)
             calls = answers.union(pause.approvals if pause else ())
-            if not pause or not calls <= set(history.unanswered(key).values()) - {
-                call for claimed, call in history.claimed if claimed == key
-            }:
+            is_taken = any((key, call) in history.claimed for call in calls)
+            if not pause or is_taken or not calls <= {*history.unanswered(key).values()}:
                 raise ApprovalRefused(conversation_id, "answered")
             to_end = history.displaced if history.waiting == key else ()
             claim = Save(

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from functools import cached_property
+from itertools import takewhile
 from typing import NamedTuple
 
 from rejoin._adapters import CANCELLED, UNKNOWN_OUTCOME
@@ -244,7 +245,5 @@ class History:
 
 def _last_response(entries: Sequence[Outline]) -> str | None:
     """The key of the last response, unless another turn has begun after it."""
-    for entry in reversed(entries):
-        if entry.turn != entries[-1].turn or entry.key:
-            return entry.key if entry.turn == entries[-1].turn else None
-    return None
+    last_turn = takewhile(lambda entry: entry.turn == entries[-1].turn, reversed(entries))
+    return next((entry.key for entry in last_turn if entry.key), None)

@@ -110,13 +110,9 @@ def change(
         origin=stored.origin if stored.history.saves else record.scope,
         scope=record.scope,
         is_move=bool(base.saves) and record.scope != base.scope,
-        fork=(record.forked_from, record.forked_at)
-        if record.forked_from and not base.saves
-        else None,
-        usage=_USAGE.dump_python(record.usage, mode="json", exclude_defaults=True),
-        added_usage=_USAGE.dump_python(
-            record.usage - _usage(base), mode="json", exclude_defaults=True
-        ),
+        fork=None if base.saves else (record.forked_from, record.forked_at),
+        usage=_stored_usage(record.usage),
+        added_usage=_stored_usage(record.usage - _usage(base)),
         to_end=tuple(entry.id for entry in base.displaced),
         after=path[shared - 1].entry.id if shared else None,
         line=tuple(line),
@@ -134,7 +130,7 @@ def change(
 def additions(stored: list[ModelMessage], saved: list[ModelMessage]) -> list[ModelMessage]:
     """What `saved` adds to `stored`, if `repair_messages` explains all other differences.
 
-    That function joins adjacent requests, which the framework takes for an edit of all that follows.
+    That function joins adjacent requests, which the framework takes for an edit.
     """
     responses = [index for index, m in enumerate(stored) if isinstance(m, ModelResponse)]
     if not responses or stored[responses[-1]] not in saved:
@@ -152,9 +148,10 @@ def additions(stored: list[ModelMessage], saved: list[ModelMessage]) -> list[Mod
     return [] if known else added
 
 
-def _without(message: ModelMessage, indexes: Collection[int]) -> ModelMessage:
-    parts: list[Any] = [part for index, part in enumerate(message.parts) if index not in indexes]
-    return replace(message, parts=parts) if indexes else message
+def _without(message: Any, indexes: Collection[int]) -> ModelMessage:
+    parts = [part for index, part in enumerate(message.parts) if index not in indexes]
+    shown: ModelMessage = replace(message, parts=parts) if indexes else message
+    return shown
 
 
 def _shown(item: Item, message: ModelMessage) -> ModelMessage:
@@ -190,6 +187,10 @@ def _branches(history: History) -> dict[str, Save]:
 def _requests(history: History) -> DeferredToolRequests | None:
     pause = history.open_pause(history.waiting)
     return _REQUESTS.validate_json(pause.requests) if pause else None
+
+
+def _stored_usage(usage: RunUsage) -> Any:
+    return _USAGE.dump_python(usage, mode="json", exclude_defaults=True)
 
 
 def _usage(history: History) -> RunUsage:

@@ -65,7 +65,7 @@ class Save(BaseModel):
     origin: str | None = None  # the scope with which the conversation was created
     scope: str | None = None
     is_move: bool = False
-    fork: tuple[str, str | None] | None = None  # `forked_from` and `forked_at`
+    fork: tuple[str | None, str | None] | None = None  # `forked_from` and `forked_at`
     usage: Any = None  # the total, including its ancestors
     added_usage: Any = None
 

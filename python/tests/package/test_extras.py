@@ -16,6 +16,7 @@ PINS = ROOT / "python/requirements.txt"
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 EXAMPLES = {
     "langgraph": ("langgraph.md", "rejoin.langgraph"),
+    "pydantic-ai": ("pydantic-ai.md", "rejoin.pydantic_ai"),
     "openai-agents": ("python.md", "rejoin.openai_agents"),
     "google-adk": ("python.md", "rejoin.google_adk"),
     "simulation": ("simulate-python.md", "rejoin.testing.simulation"),
