@@ -80,9 +80,9 @@ class History:
 
     def path_to(self, item_id: str) -> list[Item]:
         """The items up to this one, in the history or in a branch. Raises `KeyError`."""
-        rewrites = [save for save in reversed(self.saves) if save.hides]
-        rewrites.sort(key=lambda save: not save.branches.get(item_id))
-        for save in None, *rewrites:
+        if item_id in self.branches:
+            return self.before(self.branches[item_id]).items
+        for save in None, *(save for save in reversed(self.saves) if save.left):
             items = (self.before(save) if save else self).items
             if item_id in (ids := [item.id for item in items]):
                 return items[: ids.index(item_id) + 1]
@@ -98,6 +98,19 @@ class History:
     def unanswered(self, key: str) -> dict[int, str]:
         calls = enumerate(self._responses[key].calls)
         return {number: call for number, call in calls if number not in self._winners[key]}
+
+    @cached_property
+    def branches(self) -> dict[str, Save]:
+        """The saves that have left branches, by tip. A tip gets a suffix if its ID is in use."""
+        resumed = {save.resumes for save in self.saves}
+        taken, branches = {item.id for item in self.items}, []
+        for save in reversed(self.saves):
+            if save.left and save.id not in resumed:
+                branches.append(
+                    (f"{save.left}@{save.id}" if save.left in taken else save.left, save)
+                )
+                taken.add(save.left)
+        return dict(reversed(branches))
 
     @cached_property
     def waiting(self) -> str | None:
@@ -176,7 +189,7 @@ class History:
         for index, save in enumerate(self.saves):
             order.move_to_end(save.to_end)
             line = [each for each in save.line if each in self.entries]  # others were deleted
-            if save.hides and save.id not in undone:
+            if save.left and save.id not in undone:
                 for each in save.hides:
                     shown_by[each] &= ~self._seen[save.id]
                 order.rewrite(save.after, line, kept={each for each in line if shown_by[each]})

@@ -40,7 +40,7 @@ def record_of(stored: Stored) -> ConversationRecord | None:
     history = stored.base
     if not history.saves:
         return None
-    branches = _branches(history)
+    branches = history.branches
     paused = {tip: _requests(history.before(s)) for tip, s in branches.items() if s.left_paused}
     details = {name: json.loads(text) for name, text in stored.details.items()}
     forked_from, forked_at = next((s.fork for s in history.saves if s.fork), (None, None))
@@ -86,7 +86,8 @@ def change(
         shared += 1
     line = [item.id for item in path[shared:] if not item.notes]
     visible = {entry.id for entry in base.visible}
-    hidden = visible - set(ids) if shared < len(base.items) else set()
+    is_rewrite = shared < len(base.items)
+    hidden = visible - set(ids) if is_rewrite else set()
 
     pauses: dict[str, Pause | None] = {base.waiting: None} if base.waiting else {}
     last = next((item.entry for item in reversed(path) if item.entry.key), None)
@@ -102,7 +103,7 @@ def change(
 
     runs = {entry.run for entry, _ in added if entry.id not in base.entries} - {None}
     own = [save.id for save in stored.history.saves if save.run in runs]
-    tips, before = [split_id(tip)[0] for tip in record.branches], _branches(base)
+    tip = split_id(record.head_id or "")[0]
     save = Save(
         id=record.revision,
         parents=tuple(dict.fromkeys((*base.heads, *own))),
@@ -120,8 +121,9 @@ def change(
         shows=tuple(each for each in line if each not in visible),
         hides=tuple(sorted(hidden)),
         pauses={key: pause for key, pause in pauses.items() if pause != base.pauses.get(key)},
-        branches={tip: tip in tips for tip in (*tips, *before) if (tip in tips) != (tip in before)},
-        left_paused=bool(hidden and base.waiting),
+        left=base.items[-1].id if is_rewrite else None,
+        left_paused=bool(is_rewrite and base.waiting),
+        resumes=base.branches[tip].id if tip in base.branches else None,
         run=added[-1][0].run if added else None,
     )
     return save, {entry.id: text for entry, text in added if entry.id not in base.entries}, path
@@ -171,17 +173,6 @@ def _shown(item: Item, message: ModelMessage) -> ModelMessage:
         ]
         return ModelRequest(results, conversation_id=message.conversation_id)
     return _without(message, item.omitted)
-
-
-def _branches(history: History) -> dict[str, Save]:
-    """The tips of the branches, oldest first, with the saves that left them."""
-    branches: dict[str, Save] = {}
-    for save in history.saves:
-        for tip, is_left in save.branches.items():
-            branches.pop(tip, None)
-            if is_left:
-                branches[tip] = save
-    return branches
 
 
 def _requests(history: History) -> DeferredToolRequests | None:

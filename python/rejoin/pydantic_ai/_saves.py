@@ -77,8 +77,9 @@ class Save(BaseModel):
     hides: tuple[str, ...] = ()
 
     pauses: dict[str, Pause | None] = Field(default_factory=dict)  # by response; None ends one
-    branches: dict[str, bool] = Field(default_factory=dict)  # by tip: left, or returned to
+    left: str | None = None  # the former last entry, if the save does not merely append
     left_paused: bool = False
+    resumes: str | None = None  # the save that left the branch to which this one returns
     run: str | None = None
     claims: tuple[tuple[str, str], ...] = ()  # a response's key and a call ID
     releases: tuple[tuple[str, str], ...] = ()  # claims of its only parent

@@ -118,7 +118,8 @@ class RejoinConversationStore(ConversationStore):
         path = (await self._stored(conversation_id)).base.path_to(item_id)
         start = 0 if limit is None else max(len(path) - limit, 0)
         messages = await self._storage.messages(conversation_id, path[start:])
-        return entries_of(conversation_id, path, messages)
+        entries = entries_of(conversation_id, path, messages)
+        return [*entries[:-1], *(replace(tip, id=head_id) for tip in entries[-1:])]
 
     async def read_entry(self, entry_id: str) -> ConversationEntry:
         return (await self.read_history(entry_id, limit=1))[0]
@@ -142,11 +143,7 @@ class RejoinConversationStore(ConversationStore):
         elif self._saved and after != (head := head_of(stored)):
             before = [entry.message for entry in await self.read_history(head)]
             if added := additions(before, self._saved):
-                after, messages, record = (
-                    head,
-                    added,
-                    replace(record, branches=record.branches[:-1]),
-                )
+                after, messages = head, added
         owner = stored.base.scope if stored.base.saves else record.scope
         while True:
             is_stale = stored.history.saves and stored.history.scope != owner

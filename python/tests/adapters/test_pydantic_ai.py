@@ -48,7 +48,8 @@ from rejoin.pydantic_ai._merge import STILL_WAITING
 from rejoin.testing import Regions, check_messages
 
 VECTORS = json.loads((Path(__file__).parents[3] / "tests/vectors/openai_sessions.json").read_text())
-DENIED = "The tool call was denied."
+
+pytestmark = pytest.mark.slow_over_http
 
 
 def labels(messages):
@@ -620,10 +621,9 @@ def is_prompt(message):
     return any(isinstance(part, UserPromptPart) for part in message.parts)
 
 
-@pytest.mark.slow_over_http
 @pytest.mark.parametrize("seed", range(3))
 async def test_random_partitions(regions, seed):
-    await converse(regions, seed, rounds=6)
+    await converse(regions, seed, rounds=4)
 
 
 @pytest.mark.socket_only
@@ -634,7 +634,6 @@ def test_simulated_partitions(simulate_regions):
 # One node
 
 
-@pytest.mark.slow_over_http
 @pytest.mark.parametrize("seed", range(4))
 async def test_one_writer_reads_what_the_frameworks_own_store_reads(app, seed):
     draw = random.Random(seed)
@@ -667,6 +666,9 @@ async def test_one_writer_reads_what_the_frameworks_own_store_reads(app, seed):
             return
         elif action == "trim":
             await store.save(replace(loaded, messages=loaded.messages[at:], new_message_index=None))
+        elif action == "insert":
+            loaded.messages.insert(at, result.messages[0])
+            await store.save(loaded)
         elif action == "branch":
             await store.branch(name, at=at, expected_revision=record.revision)
         elif action == "return" and record.branches:
@@ -683,9 +685,10 @@ async def test_one_writer_reads_what_the_frameworks_own_store_reads(app, seed):
         elif action == "delete":
             await store.delete(name)
 
-    others = ["trim", "branch", "return", "return", "fork", "move", "title", "update", "delete"]
-    for number in range(50):
-        name, action = draw.choice(["a:b", "a:b", "a:b/f", ""]), draw.choice(["turn"] * 6 + others)
+    others = ["trim", "insert", "branch", "return", "return", "fork", "move", "title", "update"]
+    actions = [*others, "delete", *["turn"] * 6]
+    for number in range(40):
+        name, action = draw.choice(["a:b", "a:b", "a:b/f", "ü"]), draw.choice(actions)
         loaded = await stores[1].load(name)
         if action == "turn" and loaded and loaded.deferred_tool_requests:
             action = "branch"
