@@ -100,8 +100,8 @@ export class Client {
 
   /** Sends any command of docs/reference/commands.md, with failover. */
   async call<C extends keyof Responses>(command: C, fields: Requests[C], options?: CallOptions): Promise<Responses[C]> {
-    const { signal, retryForMs, idempotent } = options ?? {};
-    const call = { command, fields, signal, retryForMs, idempotent, scope: this.#scope };
+    const { signal, retryForMs, idempotent, dropsTokens } = options ?? {};
+    const call = { command, fields, signal, retryForMs, idempotent, dropsTokens, scope: this.#scope };
     return (await this.#transport.send(call)).fields as Responses[C];
   }
 

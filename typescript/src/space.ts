@@ -32,7 +32,9 @@ export interface WriteOptions extends SpaceOptions, CallOptions {
   timeoutMs?: number;
 }
 
-type SpaceCommand = { [C in keyof Responses]: Requests[C] extends { space: string } ? C : never }[keyof Responses];
+export type SpaceCommand = {
+  [C in keyof Responses]: Requests[C] extends { space: string } ? C : never;
+}[keyof Responses];
 
 /** Collects the writes of one commit. It is the root map of its space. */
 export class Transaction extends MapRef<void> {

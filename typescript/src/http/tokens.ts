@@ -36,6 +36,11 @@ export class Tokens {
     replace(this.#kept, sent.kept, [token]);
   }
 
+  drop(sent: Sent): void {
+    replace(this.#current, sent.current, []);
+    replace(this.#kept, sent.kept, []);
+  }
+
   /** Gives up tokens that no node has reached, except those of durable writes. */
   fallBack(sent: Sent): void {
     replace(this.#current, sent.current, this.#kept);

@@ -17,6 +17,8 @@ export interface CallOptions {
   retryForMs?: number;
   /** Declares that running the command twice is harmless, so that it is resent to any node. */
   idempotent?: boolean;
+  /** If a node does not catch up with the causal tokens in time, drops them and continues with what the node has. */
+  dropsTokens?: boolean;
 }
 
 export interface Call extends CallOptions {
@@ -109,7 +111,7 @@ export class Transport {
     const isRead = readCommands.includes(command);
     const isIdempotent = !fields.once && (call.idempotent || fields.defaults || idempotentCommands.includes(command));
     const retryForMs = call.retryForMs ?? this.#settings.retryForMs;
-    const sent = call.sent ?? (await this.#tokensToSend(call));
+    let sent = call.sent ?? (await this.#tokensToSend(call));
     let failure: RejoinError | undefined;
     let mayHaveWritten = false;
     let wasBehind = false;
@@ -128,6 +130,11 @@ export class Transport {
       if (pin && !doubt && !greeting && result.error && result.isMisdirected) {
         pin = undefined;
         result = await this.#attempt(endpoint, call, fields, body, sent, pin);
+      }
+      if (result.error instanceof CausalTimeout && call.dropsTokens) {
+        this.#tokensOf(call)?.drop(sent);
+        sent = { current: [], kept: [] };
+        result = await this.#attempt(endpoint, call, fields, isInquiry ? inquiry(fields) : body, sent, pin);
       }
       const opening = result.error && isMissingSpace(result.error) && this.#opened.get(fields.space);
       if (result.ran === "yes" && !opening && (!doubt || settlesDoubt(result, isInquiry))) {

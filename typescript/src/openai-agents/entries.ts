@@ -2,7 +2,8 @@
 //
 //   /openai.js/SESSION/items             list       for each item, the JSON text of a `Tag` with the field `item`
 //   /openai.js/SESSION/operations/NAME   register   the digest of a history transaction, under the digest of its ID
-import { isPlainObject, parse, stringify, toBase64 } from "../json.js";
+import { digest } from "../digest.js";
+import { isPlainObject, parse, stringify } from "../json.js";
 
 const rejectionText = "Tool execution was not approved.";
 
@@ -46,19 +47,6 @@ export function entryText(item: unknown, tag: Tag): string {
 /** Whether merging leaves the entry where it is, whatever else the session contains. */
 export function isPlain({ tag }: Entry): boolean {
   return Object.keys(tag).length === 1;
-}
-
-/** Returns an ID that every node derives alike. */
-export async function digest(...parts: unknown[]): Promise<string> {
-  const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(stringify(sorted(parts))));
-  return toBase64(new Uint8Array(hash, 0, 9));
-}
-
-function sorted(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map((each) => sorted(each ?? null));
-  if (!isPlainObject(value)) return value;
-  const keys = Object.keys(value).sort();
-  return Object.fromEntries(keys.map((key) => [key, sorted(value[key])]));
 }
 
 export function field(item: unknown, name: string): unknown {

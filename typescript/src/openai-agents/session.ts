@@ -8,6 +8,7 @@ import {
 import type { Client } from "../client.js";
 import { escape } from "../data/paths.js";
 import type { Operation } from "../data/ref.js";
+import { digest } from "../digest.js";
 import { same } from "../equality.js";
 import { checkedMs, invalid } from "../errors.js";
 import { parse, randomId, stringify } from "../json.js";
@@ -15,7 +16,7 @@ import { OffloadingSpace, type OffloadOptions } from "../offloading.js";
 import { assign, remove } from "../operations.js";
 import type { Space } from "../space.js";
 import { unseenTurns } from "./compactions.js";
-import { digest, type Entry, field, type Tag } from "./entries.js";
+import { type Entry, field, type Tag } from "./entries.js";
 import { idsEverUsed, ItemList, type Snapshot } from "./item-list.js";
 import { answersEarlierCall, type Removal, removalOf, tagsForAppend, tagsForRewrite } from "./tagging.js";
 

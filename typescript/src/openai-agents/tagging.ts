@@ -1,10 +1,10 @@
 // Chooses the tags of new entries, so that concurrent replacements can be merged.
+import { digest } from "../digest.js";
 import { randomId } from "../json.js";
 import {
   callAnswered,
   callMade,
   contentKey,
-  digest,
   type Entry,
   field,
   isCompaction,

@@ -4,7 +4,7 @@ import { Command, interrupt, MessagesAnnotation, START, StateGraph } from "@lang
 import { connect } from "rejoin";
 import { autoMerge, decide, recover, recovering, RejoinSaver, sendMessage, stalled } from "rejoin/langgraph";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { cancelledText, unknownText } from "../../src/langgraph/merge/tool-calls.js";
+import { cancelledText, unknownText } from "../../src/placeholders.js";
 import { Paths } from "../../src/langgraph/threads/layout.js";
 import { Bank, shapes } from "../support/bank.js";
 import { say, texts, thread } from "../support/graphs.js";

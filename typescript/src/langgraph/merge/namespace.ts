@@ -1,6 +1,7 @@
 // Merges the branches of one namespace of a thread: the root graph or a subgraph.
 import type { RunnableConfig } from "@langchain/core/runnables";
 import { same } from "../../equality.js";
+import { unknownText } from "../../placeholders.js";
 import { configOf, originOf } from "../threads/layout.js";
 import type { Ancestry } from "./ancestry.js";
 import { type State, writeState } from "./checkpoints.js";
@@ -11,7 +12,7 @@ import { byId, hasUniqueIds, rebased } from "./messages.js";
 import { openInterrupts, type Pending, pendingAt } from "./pending.js";
 import { type Merged, unmerged } from "./report.js";
 import { stateAt, States } from "./states.js";
-import { answeredBy, isConversation, Results, textField, unknownText } from "./tool-calls.js";
+import { answeredBy, isConversation, Results, textField } from "./tool-calls.js";
 
 /** Adds its findings to `report`. `graph` is undefined if LangGraph cannot discover the subgraph. */
 export class Namespace {

@@ -6,14 +6,11 @@ import { BaseMessage, ToolMessage } from "@langchain/core/messages";
 import { NotFound } from "../../errors.js";
 import { same } from "../../equality.js";
 import { isPlainObject } from "../../json.js";
+import { cancelledText, unknownText } from "../../placeholders.js";
 import { compareText } from "../threads/layout.js";
 import type { Ancestry } from "./ancestry.js";
 import { listed } from "./updates.js";
 
-export const unknownText: string =
-  "The outcome of this call is unknown: it may have taken effect. Do not repeat it; tell the user that it needs to " +
-  "be checked.";
-export const cancelledText = "This call was waiting for approval when the conversation continued, and was cancelled.";
 const placeholderTexts: unknown[] = [
   unknownText,
   cancelledText,

@@ -2,7 +2,7 @@
 import { ToolMessage } from "@langchain/core/messages";
 import type { RunnableConfig } from "@langchain/core/runnables";
 import { invalid } from "../../errors.js";
-import { unknownText } from "../merge/tool-calls.js";
+import { unknownText } from "../../placeholders.js";
 import { isSubgraph, type Wrapper } from "../runs/nodes.js";
 import { type Answer, guardingTools } from "../runs/tools.js";
 import { configurableOf } from "../threads/layout.js";

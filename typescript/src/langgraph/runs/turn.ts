@@ -1,8 +1,9 @@
 // Prepares a thread for new input, which discards its pending tasks.
 import { Conflict } from "../../errors.js";
 import { isPlainObject } from "../../json.js";
+import { cancelledText, unknownText } from "../../placeholders.js";
 import { Merger } from "../merge/merger.js";
-import { answeredBy, cancelledText, unknownText } from "../merge/tool-calls.js";
+import { answeredBy } from "../merge/tool-calls.js";
 import { listed } from "../merge/updates.js";
 import { doubtsAt } from "../recovery/doubts.js";
 import type { Found } from "../threads/reader.js";

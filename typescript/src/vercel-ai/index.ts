@@ -1,0 +1,2 @@
+export { type ChatPage, type ChatsOptions, type ChatSummary, RejoinChats } from "./chats.js";
+export type { Generate, GenerateOptions } from "./generation.js";
