@@ -51,11 +51,12 @@ export class StoredChat {
   /** Yields all chunks of a run, on whichever node has them. */
   async *follow(run: string, signal: AbortSignal): AsyncGenerator<UIMessageChunk[], void> {
     const tail = new Tail();
-    for (let count = 0, lastText; !signal.aborted; await sleep(batchMs, signal)) {
+    let lastText: string | undefined;
+    for (let count = 0; !signal.aborted; await sleep(batchMs, signal)) {
       const from = Math.max(count - 1, 0);
       const found = await this.space.read({ path: this.paths.lines(run), from }, stopPath(run));
       const [texts = [], stop = "stop"] = found as [string[]?, Stop?];
-      if (stop !== "stop") return yield [{ type: "abort" }];
+      if (stop !== "stop") return void (yield [{ type: "abort" }]);
       // After a failover or a merge, the indexes may differ.
       if (count && texts[0] !== lastText) {
         count = 0;
@@ -65,7 +66,7 @@ export class StoredChat {
       const chunks = tail.take(texts);
       if (chunks.length) yield chunks;
       if (tail.hasEnded) return;
-      if (tail.lease <= Date.now()) return yield [{ type: "error", errorText: "The answer was interrupted." }];
+      if (tail.lease <= Date.now()) return void (yield [{ type: "error", errorText: "The answer was interrupted." }]);
     }
   }
 

@@ -179,13 +179,15 @@ test.each(seeds(6))("random schedules converge, stay valid for the model, and pa
     const index = draw(pages.length);
     if (draw(3)) pages[index] = await pages[index].server.page();
     const page = pages[index];
+    if (isConnected) page.server = both[draw(2)];
     const questions = page.messages.filter(({ role }) => role === "user");
     const isAsked = page.lastMessage?.parts.some(({ state }) =>
       ["approval-requested", "input-available"].includes(state),
     );
     const action = draw(10);
     if (action === 0) {
-      await ((isConnected = !isConnected) ? regions.heal() : regions.partition());
+      isConnected = !isConnected;
+      await (isConnected ? regions.heal() : regions.partition());
     } else if (isAsked && action < 7) {
       await page.answer(draw(4) > 0);
     } else if (replaces && questions.length && action === 7) {
