@@ -11,7 +11,7 @@ import { type Entry, type Line, type Parts, type Paths, type Stop, stopPath } fr
 import { asksApproval } from "./parts.js";
 
 /** How often a run writes its chunks, and a resumed stream reads them. */
-export const batchMs = 100;
+export const batchMs = 200;
 const previewLength = 100;
 const stopTtlMs = 86_400_000;
 

@@ -26,7 +26,7 @@ function newProject(guide) {
 
 test("the guide's page survives reloads and the loss of its node, stops, and approves once", async () => {
   let guide = readFileSync(join(root, "docs/how-to/vercel-ai.md"), "utf8");
-  for (const port of [7000, 7080, 7081, 3000])
+  for (const port of [7000, 7001, 7080, 7081, 3000])
     guide = guide.replaceAll(new RegExp(`(?<=: ?)${port}\\b`, "g"), await freePort());
   const cwd = newProject(guide);
   const checks =
