@@ -44,7 +44,13 @@ export function generating(
   const work = async (): Promise<void> => {
     emit({ type: "start" });
     try {
-      await (await source()).pipeTo(new WritableStream({ write: emit }), { signal: recording.stopped });
+      const chunks = await source();
+      const piping = chunks.pipeTo(new WritableStream({ write: emit }), {
+        signal: recording.stopped,
+        preventCancel: true,
+      });
+      // Cancelling may wait for a tool, which must not delay a stop.
+      await piping.finally(() => void chunks.cancel().catch(() => {}));
     } catch (error) {
       // As in the SDK, the page does not learn the details of an error.
       emit(recording.stopped.aborted ? { type: "abort" } : { type: "error", errorText: "An error occurred." });

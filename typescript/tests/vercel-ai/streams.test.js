@@ -58,6 +58,17 @@ test("a stop on another node aborts a silent model, and ends all streams", async
   expect([await b.texts(), a.errors, b.errors]).toEqual([["hi", "one ", "next", "re next"], [], []]);
 });
 
+test("a stop ends an answer whose source ignores it", async () => {
+  const [a] = await servers();
+  const call = { type: "tool-input-available", toolCallId: "c", toolName: "search", input: {} };
+  a.generate = () => new ReadableStream({ start: (stream) => stream.enqueue(call), cancel: gate });
+  const sent = (await a.page()).say("hi");
+  await stores(a, "input-available");
+  await a.chats.stop("trip");
+  await sent;
+  expect(await a.texts()).toEqual(["hi", "unknown"]);
+});
+
 test("regenerating stops the answer that it replaces", async () => {
   const [a, b] = await servers();
   a.script = () => ["old", gate()];
