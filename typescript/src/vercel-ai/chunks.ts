@@ -67,16 +67,17 @@ function replayOfCall(call: Call): object[] {
   const header = { toolCallId, toolName: getToolName(call), title, toolMetadata, providerExecuted };
   const start = { ...header, dynamic: call.type === "dynamic-tool", providerMetadata: call.callProviderMetadata };
   if (state === "input-available") return [{ type: "tool-input-available", ...start, input }];
-  if (state === "output-error") return [{ type: "tool-input-error", ...start, input, errorText: call.errorText }];
   const chunks: object[] = [
     { type: "tool-input-start", ...start },
     { type: "tool-input-delta", toolCallId, inputTextDelta: JSON.stringify(input) ?? "" },
   ];
   if (approval && !approval.approved) {
-    const { id, descriptor, requestReason } = approval;
+    const { id, descriptor, requestReason } = approval as Record<string, unknown>; // AI SDK 6 has no reason
     const request = { approvalId: id, approvalDescriptor: descriptor, reason: requestReason };
     chunks.push({ type: "tool-approval-request", toolCallId, ...request });
   }
-  if (state.startsWith("output-")) chunks.push({ type: `tool-${state}`, toolCallId, output: call.output });
+  if (state.startsWith("output-")) {
+    chunks.push({ type: `tool-${state}`, toolCallId, output: call.output, errorText: call.errorText });
+  }
   return chunks;
 }

@@ -2,7 +2,7 @@
 //
 //   /ai-sdk/users/USER/CHAT/entries           log               the JSON text of each `Entry`
 //   /ai-sdk/users/USER/CHAT/summary           map               `updated` (max register), `preview` and `title`
-//   /ai-sdk/users/USER/CHAT/rights/MINT/REF   bounded counter   1 until the approval request in part REF is answered
+//   /ai-sdk/users/USER/CHAT/rights/MINT/REF   map               `rejoin.handover`, a bounded counter: 1 until REF is answered
 //   /ai-sdk/users/USER/CHAT/runs/RUN/lines    log               the JSON text of each `Line`; expires after the run
 //   /ai-sdk/users/USER/CHAT/runs/RUN/writes   max register      counts the writes to `lines`
 //   /ai-sdk/stops/RUN                         register          a `Stop`
@@ -101,7 +101,7 @@ export class Paths {
   }
 
   right(mint: string, ref: string): string {
-    return `${this.chat}/rights/map:${escape(mint)}/bounded_counter:${escape(ref)}`;
+    return `${this.chat}/rights/map:${escape(mint)}/map:${escape(ref)}/bounded_counter:rejoin.handover`;
   }
 
   push(entry: Entry): Operation {

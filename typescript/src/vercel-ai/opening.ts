@@ -89,7 +89,8 @@ async function cancellations(chat: StoredChat, turns: Turn[], plan: Plan): Promi
 
 async function spends(chat: StoredChat, right: string | undefined): Promise<boolean> {
   try {
-    return !!right && !!(await chat.space.apply([{ op: "add", path: right, amount: -1 }]));
+    if (right) await chat.spend([right]);
+    return !!right;
   } catch (error) {
     if (hasCode(error, "out_of_range")) return false;
     throw error;

@@ -36,8 +36,7 @@ export class Recording {
 
   /** Commits the opening and spends the rights, or does neither. */
   async begin(rights: string[]): Promise<void> {
-    const spending = rights.map((path): Operation => ({ op: "add", path, amount: -1 }));
-    await this.chat.space.apply([...spending, ...this.opening, ...this.#line(0)], { idempotent: !rights.length });
+    await this.chat.spend(rights, [...this.opening, ...this.#line(0)]);
     this.#writes++;
     this.#writing = this.#keepWriting();
   }

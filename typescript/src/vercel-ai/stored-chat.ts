@@ -1,7 +1,7 @@
 // Reads and writes one chat.
 import type { UIMessageChunk } from "ai";
 import type { Operation } from "../data/ref.js";
-import { OutcomeUnknown } from "../errors.js";
+import { Forbidden, OutcomeUnknown } from "../errors.js";
 import { sleep } from "../http/retry.js";
 import { randomId } from "../json.js";
 import { assign } from "../operations.js";
@@ -13,6 +13,7 @@ import { asksApproval } from "./parts.js";
 /** How often a run writes its chunks, and a resumed stream reads them. */
 export const batchMs = 200;
 const previewLength = 100;
+const requestTtlMs = 60_000;
 const stopTtlMs = 86_400_000;
 
 export interface Snapshot {
@@ -88,6 +89,21 @@ export class StoredChat {
     return this.ttlMs ? [{ op: "expire", path: this.paths.chat, in_ms: this.ttlMs }] : [];
   }
 
+  /** Spends the rights and commits the operations, or does neither. The node fetches the rights that it lacks. */
+  async spend(rights: string[], operations: Operation[] = []): Promise<void> {
+    // A hub gives a device only the rights that are listed here. A token that is limited to paths may not allow it.
+    const requests = rights.flatMap((right) =>
+      temporary(`/rejoin.requests/register:${randomId()}`, right, requestTtlMs),
+    );
+    if (requests.length) {
+      await this.space.apply(requests, { wait: "applied", idempotent: true }).catch((error: unknown) => {
+        if (!(error instanceof Forbidden)) throw error;
+      });
+    }
+    const spending = rights.map((path): Operation => ({ op: "add", path, amount: -1 }));
+    await this.space.apply([...spending, ...operations], { idempotent: !rights.length });
+  }
+
   /**
    * Creates one escrow right for each approval request, and returns their mint. An attempt with an unknown outcome is
    * abandoned rather than repeated, so that no right exists twice.
@@ -107,9 +123,11 @@ export class StoredChat {
 }
 
 export function stopping(runs: string[], stop: Stop): Operation[] {
-  return runs
-    .map(stopPath)
-    .flatMap((path): Operation[] => [assign(path, stop), { op: "expire", path, in_ms: stopTtlMs }]);
+  return runs.flatMap((run) => temporary(stopPath(run), stop, stopTtlMs));
+}
+
+function temporary(path: string, value: string, ttlMs: number): Operation[] {
+  return [assign(path, value), { op: "expire", path, in_ms: ttlMs }];
 }
 
 /** Joins the lines of a run, which overlap after a failover. */

@@ -1,4 +1,5 @@
 import { createUIMessageStream, validateUIMessages } from "ai";
+import { createHash } from "node:crypto";
 import { connect } from "rejoin";
 import { RejoinChats } from "rejoin/vercel-ai";
 import { expect, onTestFinished, test } from "vitest";
@@ -152,6 +153,7 @@ test("a page that resumes a finished answer rebuilds all kinds of parts, and run
     onToolCall: (call) => calls.push(call),
   });
   await late.resumeStream();
+  delete late.lastMessage.parts.at(-1).rawInput; // AI SDK 7 keeps the streamed text of a failed call
   expect([plain(late.messages), calls]).toEqual([plain(page.messages), []]);
   expect((await chats.resume("other")).status).toBe(204);
 });
@@ -209,6 +211,17 @@ test.each(["delete", "erase", "eraseUser"])("%s during an answer stops it, and l
   expect(await space.map("ai-sdk").map("users").value()).toEqual({});
   const isKept = async () => JSON.stringify(await space.history()).includes("secret");
   await waitUntil(async () => (await isKept()) === (method === "delete"));
+});
+
+test("a token that is limited to the adapter's path can chat and approve", async () => {
+  const hash = createHash("sha256").update("limited").digest("hex");
+  const rule = `name = "app"\nmay = "write"\nspaces = ["chats"]\npaths = ["/ai-sdk"]\ntoken_hash = "sha256:${hash}"`;
+  const node = await Node.start("a", { config: `spaces = [{ name = "chats" }]\n[[access]]\n${rule}` });
+  onTestFinished(() => node.remove());
+  const page = await new Server(connect(node.url, { token: "limited" }).space("chats")).page();
+  await page.say("pay");
+  await page.answer();
+  expect(page.texts).toEqual(["pay", "paid", "done"]);
 });
 
 test("messages and answers may exceed the request limit of a small node", async () => {

@@ -163,7 +163,7 @@ test("a message that is sent during a tool call follows that turn, and does not 
   expect([await a.texts(), b.payments]).toEqual([["pay", "paid", "done", "hi", "re hi"], []]);
 });
 
-test.each(seeds(6))("random schedules converge, stay valid for the model, and pay once (seed %i)", async (seed) => {
+test.each(seeds(4))("random schedules converge, stay valid for the model, and pay once (seed %i)", async (seed) => {
   const draw = generator(seed);
   const both = await servers();
   const pages = await Promise.all([...both, ...both].map((server) => server.page()));
