@@ -23,7 +23,8 @@ test("a hub and its device can answer each other's approval requests", async () 
   const hub = await started("hub", atHub, rules, `tcp://127.0.0.1:${await freePort()}`);
   const invitation = run("devices", "invite", "--config", join(atHub, "node.toml"), "shop-1");
   run("enrol", invitation, "--config", join(atShop, "node.toml"), "--directory", join(atShop, "state"));
-  const enrolled = readFileSync(join(atShop, "node.toml"), "utf8").replace(/^(name|directory|listen) = .*$/gm, "");
+  let enrolled = readFileSync(join(atShop, "node.toml"), "utf8");
+  for (const key of ["name", "directory", "listen"]) enrolled = enrolled.replace(new RegExp(`^${key} = .*`, "m"), "");
   const shop = await started("shop-1", atShop, enrolled, "");
 
   for (const [id, asking, answering] of [
