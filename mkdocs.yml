@@ -70,11 +70,14 @@ nav:
       - how-to/python.md
       - how-to/python-remote.md
       - how-to/langgraph.md
+      - how-to/pydantic-ai.md
+      - how-to/mcp.md
       - how-to/production.md
       - how-to/testing-agents.md
       - how-to/simulate-python.md
       - how-to/simulate-applications.md
       - how-to/typescript.md
+      - how-to/vercel-ai.md
       - how-to/cpp.md
       - how-to/c-api.md
       - how-to/http.md

@@ -22,6 +22,7 @@ NOTE_CHARACTERS_MAX = 250_000  # an index covers 1 MiB of each item
 PAGE_CHARACTERS = 20_000
 HITS_PER_PAGE = 10
 NOTES_PER_PAGE = 100
+_BEGINNING_CHARACTERS = 200  # of a note, where no query selects an excerpt
 
 Scope = Literal["all", "memories", "notes"]
 
@@ -105,12 +106,16 @@ class Store:
     def _result(self, hit: Hit) -> Memory | Excerpt | None:
         _, kind, name = hit.names
         if kind == "notes":
-            return Excerpt(name, "".join(text for text, _ in hit.snippet)[:MEMORY_CHARACTERS_MAX])
+            matched = "".join(text for text, _ in hit.snippet)[:MEMORY_CHARACTERS_MAX]
+            return Excerpt(name, matched or self._beginning(name))
         match self._memories[name].value(None):
             case {"text": str(text), "saved_ms": int(saved_ms)}:
                 saved = datetime.fromtimestamp(saved_ms // 1000, timezone.utc)
                 return Memory(name, text[:MEMORY_CHARACTERS_MAX], saved.isoformat())
         return None
+
+    def _beginning(self, name: str) -> str:
+        return str(self._notes.text(name).value(None) or "")[:_BEGINNING_CHARACTERS]
 
     def list_notes(self, prefix: str, cursor: str) -> Listing:
         prefix = unicodedata.normalize("NFC", re.sub(r"^(\.?/)+|^\.$", "", prefix))

@@ -61,6 +61,7 @@ def test_a_long_note_is_paged_and_limited(space, tools):
         offset = page["next_offset"]
     assert "".join(read) == text and max(map(len, read)) == 20_000
     assert len(tools.search(query="first")["results"][0]["excerpt"]) <= 2000
+    assert tools.search(scope="notes")["results"] == [{"path": "long", "excerpt": text[:200]}]
     with pytest.raises(ToolFailed, match="at most 250000"):
         tools.append_note(path="long", text="x")
     with pytest.raises(ToolFailed, match="at most 250000"):
