@@ -169,7 +169,7 @@ std::vector<std::string> Core::peer_problems(Now now) const {
   }
   for (const auto& space : impl_->catalog.all()) {
     const Replica& replica = space->replica;
-    if (const auto catch_up = catch_up_status(replica, impl_->peers, now.monotonic);
+    if (const auto catch_up = copy_status(replica, now.monotonic);
         catch_up && catch_up->phase == CatchUpStatus::Phase::waiting_for_disk) {
       problems.push_back("'" + replica.name + "' cannot catch up with '" + catch_up->peer +
                          "', and is " + catch_up->to_string());

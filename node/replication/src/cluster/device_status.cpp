@@ -35,10 +35,10 @@ std::string describe_missing_attachments(const Catalog& catalog, const Peer& dev
   return "";
 }
 
-std::string describe_upload(const Catalog& catalog, const PeerTable& peers, const Peer& device,
-                            Micros now) {
+std::string describe_upload(const Catalog& catalog, const Peer& device, Micros now) {
   for (const OpenSpace* space : catalog.spaces_of(device)) {
-    const std::optional<CatchUpStatus> upload = catch_up_status(space->replica, peers, now);
+    std::optional<CatchUpStatus> upload = copy_status(space->replica, now);
+    if (!upload) upload = delta_status(space->replica, device, now);
     if (!upload || upload->peer != device.name) continue;
     return "its writes in '" + space->replica.name + "' have not all arrived: this hub is " +
            upload->to_string();
@@ -70,9 +70,8 @@ std::string describe_missing_writes(const Part& node, const MemberList& members,
              : "it is catching up";
 }
 
-DeviceStatus connected_status(const Part& node, const NodeView& view, const MemberList& members,
-                              const Catalog& catalog, const Peer& device, std::string trouble,
-                              Now at) {
+DeviceStatus connected_status(const Part& node, const MemberList& members, const Catalog& catalog,
+                              const Peer& device, std::string trouble, Now at) {
   const auto wall_time = [&](Micros time) {
     return at.wall_millis -
            static_cast<std::uint64_t>((at.monotonic - time) / std::chrono::milliseconds(1));
@@ -93,8 +92,7 @@ DeviceStatus connected_status(const Part& node, const NodeView& view, const Memb
   std::string& reason = status.reason = std::move(trouble);
   if (reason.empty()) reason = find_obstacle(node.options(), catalog, device);
   if (reason.empty() && !status.problems.empty()) reason = status.problems.front();
-  if (reason.empty() && !sync.is_level())
-    reason = describe_upload(catalog, view.peers, device, at.monotonic);
+  if (reason.empty() && !sync.is_level()) reason = describe_upload(catalog, device, at.monotonic);
   if (reason.empty())
     reason = describe_missing_writes(node, members, device, sync, at.monotonic - since);
   if (reason.empty()) reason = describe_missing_attachments(catalog, device);
@@ -169,7 +167,7 @@ std::vector<DeviceStatus> device_statuses(const Part& node, const NodeView& view
   for (const Peer& peer : view.peers.devices()) {
     if (!peer.alive || !peer.policy.dependent || !peer.policy.primary) continue;
     by_name[peer.name] =
-        connected_status(node, view, members, catalog, peer, identities.trouble_with(peer, at), at);
+        connected_status(node, members, catalog, peer, identities.trouble_with(peer, at), at);
   }
   for (const auto& [name, record] : view.devices.records) {
     if (by_name.contains(name) || (record.is_removed && !record.invitation)) continue;

@@ -42,8 +42,7 @@ std::string CatchUpStatus::to_string() const {
          (seconds_left ? ", about " + std::to_string(*seconds_left) + " s left" : "");
 }
 
-std::optional<CatchUpStatus> catch_up_status(const Replica& replica, const PeerTable& peers,
-                                             Micros now) {
+std::optional<CatchUpStatus> copy_status(const Replica& replica, Micros now) {
   using Phase = CatchUpStatus::Phase;
   const Replica::Copy& copy = replica.copy;
   if (copy.is_folding()) return CatchUpStatus{.phase = Phase::storing, .percent = 100};
@@ -58,12 +57,22 @@ std::optional<CatchUpStatus> catch_up_status(const Replica& replica, const PeerT
     const Rate rate{pages->first_share.value_or(0), pages->share, pages->since, pages->progress_at};
     return receiving(pages->peer, rate, now);
   }
+  return std::nullopt;
+}
+
+std::optional<CatchUpStatus> delta_status(const Replica& replica, const Peer& peer, Micros now) {
+  const Progress* progress = replica.find(peer);
+  const IncomingTransfer* delta = progress ? progress->transfer.incoming.get() : nullptr;
+  if (delta == nullptr || progress->is(Progress::State::in_sync)) return std::nullopt;
+  const double share = static_cast<double>(delta->received()) / static_cast<double>(delta->total);
+  return receiving(peer.name, {0, share, delta->started_at, delta->progress_at()}, now);
+}
+
+std::optional<CatchUpStatus> catch_up_status(const Replica& replica, const PeerTable& peers,
+                                             Micros now) {
+  if (auto copy = copy_status(replica, now)) return copy;
   for (const Peer& peer : PeerTable::Audience(peers, replica.devices)) {
-    const Progress* progress = replica.find(peer);
-    const IncomingTransfer* delta = progress ? progress->transfer.incoming.get() : nullptr;
-    if (delta == nullptr || progress->is(Progress::State::in_sync)) continue;
-    const double share = static_cast<double>(delta->received()) / static_cast<double>(delta->total);
-    return receiving(peer.name, {0, share, delta->started_at, delta->progress_at()}, now);
+    if (auto delta = delta_status(replica, peer, now)) return delta;
   }
   return std::nullopt;
 }
